@@ -11,8 +11,9 @@ use std::time::Duration;
 use criterion::{Criterion, SamplingMode, criterion_group, criterion_main};
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_many};
+use lookback_cases::run::{CaseResult, Options, Verdict};
 use lookback_client::{Identities, Target};
+use lookback_engine::judge_many;
 use lookback_in_process::model::Model;
 use lookback_in_process::reference;
 use lookback_reference::Settings;
@@ -43,12 +44,15 @@ async fn over_http(cases: &[&Case]) {
     let server = reference::start(Settings::default(), Identities::default()).await;
     let server = server.expect("the server starts");
     let target: Arc<dyn Target> = Arc::new(server.endpoint);
-    assert_all_pass(|| Arc::clone(&target), cases).await;
+    assert_all_pass(move || Arc::clone(&target), cases).await;
     server.running.shutdown().await;
 }
 
 /// Runs the cases sequentially, because they move the server's clock.
-async fn assert_all_pass(target: impl Fn() -> Arc<dyn Target>, cases: &[&Case]) {
+async fn assert_all_pass(
+    target: impl Fn() -> Arc<dyn Target> + Send + Sync + 'static,
+    cases: &[&Case],
+) {
     // One job, and no callback for results.
     let runs = judge_many(target, cases, 1, &Options::new(), |_| {}).await;
     let runs = runs.expect("the target answers");

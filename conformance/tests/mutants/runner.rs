@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_cases::case::Case;
-use lookback_cases::run::{CaseResult, Options, Policy, Verdict, judge_many};
+use lookback_cases::run::{CaseResult, Options, Policy, Verdict};
 use lookback_check::cli::{CheckArgs, Profile};
 use lookback_client::{Identities, Need, Target};
+use lookback_engine::judge_many;
 use lookback_in_process::model::Model as ModelTarget;
 use lookback_in_process::reference;
 use lookback_reference::Settings;
@@ -21,7 +22,7 @@ pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseResult> {
     let options = options();
     match layer {
         Layer::Model(_) | Layer::ExportFiles(_) | Layer::ImportSources(_) => {
-            run_cases(|| Arc::new(target(layer)), cases, 1, &options)
+            judge_each(|| Arc::new(target(layer)), cases, &options)
         }
         Layer::Http(_) => {
             let runtime = Builder::new_current_thread().enable_all().build().unwrap();
@@ -29,7 +30,7 @@ pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseResult> {
             let started = runtime.block_on(started).unwrap();
             let endpoint = Arc::new(started.endpoint);
             let target: Arc<dyn Target> = Arc::new(Mutation::of(layer).around(endpoint, layer));
-            let runs = judge_many(|| Arc::clone(&target), cases, 1, &options, |_| {});
+            let runs = judge_many(move || Arc::clone(&target), cases, 1, &options, |_| {});
             let runs = runtime.block_on(runs).unwrap();
             runtime.block_on(started.running.shutdown());
             runs
@@ -58,7 +59,7 @@ pub fn run_quick_profile(behaviour: &Behaviour, cases: &[Case]) -> Vec<CaseResul
             target.description.lacks = [Need::MovableClock].into();
         })
     };
-    run_cases(real_clock_target, &cases, 8, &options)
+    judge_each(real_clock_target, &cases, &options)
 }
 
 /// Runs one case on a mutant of the model, and interrupts the run as soon as the case has its first result.
@@ -68,16 +69,14 @@ pub fn run_and_interrupt(layer: &Layer, case: &Case) -> CaseResult {
     };
     let (options, cases) = (options(), [case]);
     let interrupt = |_: &CaseResult| options.shared.interrupted.store(true, Ordering::Relaxed);
-    let runs = judge_many(|| model(behaviour), &cases, 1, &options, interrupt);
+    let target = model(behaviour);
+    let runs = judge_many(move || target.clone(), &cases, 1, &options, interrupt);
     runtime().block_on(runs).unwrap().remove(0)
 }
 
 /// Runs cases, each on a new target.
 pub fn judge(target: impl Fn() -> Arc<dyn Target>, cases: &[&Case]) -> Vec<CaseResult> {
-    let options = options();
-    runtime()
-        .block_on(judge_many(target, cases, 1, &options, |_| {}))
-        .unwrap()
+    judge_each(target, cases, &options())
 }
 
 /// Runs one case on a mutant of the model, as a smoke run without expectations does.
@@ -92,9 +91,7 @@ pub fn judge_at_first_look(mutant: &Mutant, case: &Case) -> CaseResult {
         },
         ..options()
     };
-    let cases = [case];
-    let results = judge_many(|| model(behaviour), &cases, 1, &options, |_| {});
-    runtime().block_on(results).unwrap().remove(0)
+    judge_each(|| model(behaviour), &[case], &options).remove(0)
 }
 
 /// Runs one case as the gate does, under new names, on a model with all these behaviours.
@@ -112,15 +109,12 @@ pub fn judge_beside_baseline(behaviours: &[Behaviour], case: &Case) -> CaseResul
             behaviours,
         )))) as _
     };
-    runtime()
-        .block_on(judge_many(target, &[case], 1, &options, |_| {}))
-        .unwrap()
-        .remove(0)
+    judge_each(target, &[case], &options).remove(0)
 }
 
 /// Runs one case on a target.
 pub fn run_on(target: Arc<dyn Target>, case: &Case) -> CaseResult {
-    run_cases(|| Arc::clone(&target), &[case], 1, &options()).remove(0)
+    judge_each(|| Arc::clone(&target), &[case], &options()).remove(0)
 }
 
 /// The ids of the cases that fail.
@@ -129,15 +123,20 @@ pub fn failures(runs: &[CaseResult]) -> Vec<String> {
     failed.map(|run| run.id.clone()).collect()
 }
 
-/// Runs the cases, `jobs` at a time. `target` is called to get the service for each case.
-fn run_cases(
+/// Runs the cases one after the other. `target` is called to get the service for each.
+fn judge_each(
     target: impl Fn() -> Arc<dyn Target>,
     cases: &[&Case],
-    jobs: usize,
     options: &Options,
 ) -> Vec<CaseResult> {
-    let runs = judge_many(target, cases, jobs, options, |_| {});
-    runtime().block_on(runs).unwrap()
+    let (runtime, mut results) = (runtime(), Vec::new());
+    for case in cases.chunks(1) {
+        let target = target();
+        let result = judge_many(move || target.clone(), case, 1, options, |_| {});
+        results.extend(runtime.block_on(result).unwrap());
+    }
+    results.sort_by(|one, other| one.id.cmp(&other.id));
+    results
 }
 
 pub fn model(behaviour: &Behaviour) -> Arc<dyn Target> {

@@ -6,11 +6,12 @@ use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::expectations::Criteria;
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Options, judge_many};
+use lookback_cases::run::{CaseResult, Options};
 use lookback_check::check::Promise;
 use lookback_check::report::promises::{Answer, Row};
 use lookback_check::report::{Report, RunInfo, TargetReport};
 use lookback_client::{Need, Target};
+use lookback_engine::judge_many;
 use lookback_in_process::model::Model as ModelTarget;
 
 use crate::hooks::modified_target::ModifiedTarget;
@@ -101,8 +102,14 @@ pub fn run_with(
     assert_eq!(cases.len(), ids.len(), "{ids:?}");
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_time().start_paused(true).build().unwrap();
-    let results = judge_many(target, &cases, 1, options, |_| {});
-    runtime.block_on(results).unwrap()
+    let mut results = Vec::new();
+    for case in cases {
+        let (target, cases) = (target(), [case]);
+        let result = judge_many(move || target.clone(), &cases, 1, options, |_| {});
+        results.extend(runtime.block_on(result).unwrap());
+    }
+    results.sort_by(|one, other| one.id.cmp(&other.id));
+    results
 }
 
 pub fn report(runs: &[CaseResult]) -> Report {

@@ -10,8 +10,9 @@ pub(crate) mod schedule;
 
 use std::sync::Arc;
 
-use lookback_cases::program::Program;
+use lookback_cases::program::{Action, DAY_S, Program};
 use lookback_machine::{Feature, Origin, Script};
+use serde_json::json;
 
 /// The position of a program that runs alone. A *batch* is a list of programs that the runner gets at once.
 pub(crate) const ONLY_POSITION: usize = 0;
@@ -80,6 +81,16 @@ impl Drawn {
     }
 }
 
+/// Gives a program a time of day that follows from its steps. A defect that depends on the hour then shows in every run of a seed, and
+/// in every replay of its case.
+fn at_own_time_of_day(mut script: Script) -> Script {
+    let steps = &script.program.steps;
+    let sample = json!([steps.len(), steps.last().map(Action::file)]);
+    let hash = crc32fast::hash(sample.to_string().as_bytes());
+    script.program.circumstances.time_of_day_s = Some(hash % DAY_S);
+    script
+}
+
 /// Draws a program again, which takes less memory than keeping it.
 pub(crate) type Redraw = Arc<dyn Fn() -> Drawn + Send + Sync>;
 
@@ -107,7 +118,7 @@ pub(crate) struct Numbered {
 impl Planned {
     /// A program that uses up `steps`. Each call of `draw` must return the same script.
     pub fn new(draw: impl Fn() -> Script + Send + Sync + 'static, steps: u64) -> Self {
-        let redraw: Redraw = Arc::new(move || draw().into());
+        let redraw: Redraw = Arc::new(move || at_own_time_of_day(draw()).into());
         Self {
             program: redraw(),
             redraw,

@@ -4,29 +4,31 @@
 //! and `search` and `shrink` add those that build on them.
 
 mod batch;
-pub(crate) mod instances;
 pub(crate) mod pages;
 pub(crate) mod recovery;
 pub mod side;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use lookback_cases::finding::RecoveryPath;
-use lookback_client::Target;
 use lookback_client::time_limit::TimeLimit;
 use lookback_command::CommandError;
+use lookback_engine::Explanation;
+use lookback_engine::pool::Pool;
+pub use lookback_engine::pool::TargetFactory;
+pub(crate) use lookback_engine::pool::core_count;
 use lookback_gate::baseline::Scope;
 use lookback_launch::started::{Instance, Launcher};
 
 use crate::draw::Planned;
 use crate::settings::Settings;
-use instances::Instances;
 
-/// Creates the target that one program runs on: a fresh model, or an endpoint that all programs share.
-pub type TargetFactory = Arc<dyn Fn() -> Arc<dyn Target> + Send + Sync>;
+/// The default number of processes is this many for each core, up to `PROCESSES_MAX`.
+const PROCESSES_PER_CORE: usize = 4;
+const PROCESSES_MAX: usize = 16;
 
 /// Unwraps the result of a task, and resumes its panic if it had one. A panic is a bug in Lookback, so it must end the run instead of
 /// being reported as a result of the service.
@@ -34,14 +36,10 @@ pub(crate) fn joined<T>(result: Result<T, tokio::task::JoinError>) -> T {
     result.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }
 
-pub(crate) fn core_count() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
-}
-
 /// Runs, shrinks and replays recovery programs on one service.
 pub struct Explorer {
     /// The processes of the service, on which programs run.
-    pub(crate) instances: Arc<Instances>,
+    pub(crate) instances: Arc<Pool>,
     pub(crate) settings: Settings,
     /// Whether Lookback can advance the service's clock, so that waits take no real time.
     pub(crate) has_movable_clock: bool,
@@ -53,8 +51,8 @@ pub struct Explorer {
     pub(crate) judged_paths: Mutex<BTreeSet<RecoveryPath>>,
     /// For how many features it is still unknown whether the service offers them, for a progress display.
     pub(crate) untested_count: AtomicUsize,
-    /// The causes (symptoms, such as `backup: missing items`) that a second run has confirmed. Later failures with them are not rerun.
-    pub(crate) confirmed: Mutex<BTreeSet<String>>,
+    /// What second runs have shown about the causes (symptoms, such as `backup: missing items`) whose failures stand.
+    pub(crate) explained: Mutex<BTreeMap<String, Explanation>>,
     /// The causes that have come and gone at a step that used to pass. They are not suspected of a new defect again.
     pub(crate) unsteady: Mutex<BTreeSet<String>>,
     /// If set, collects the programs as they start. `cli::one_by_one` uses that to list the programs of a run for tests.
@@ -63,33 +61,25 @@ pub struct Explorer {
 
 impl Explorer {
     /// Creates an explorer. The factory `target` is called for each program.
-    pub fn new(target: TargetFactory, mut settings: Settings) -> Self {
-        let has_movable_clock = target().describe().movable_clock;
-        if has_movable_clock {
+    pub fn new(target: TargetFactory, settings: Settings) -> Self {
+        let pool = Pool::of_target(target, settings.jobs).keeping_ports();
+        Self::with_pool(Arc::new(pool), settings)
+    }
+
+    fn with_pool(pool: Arc<Pool>, mut settings: Settings) -> Self {
+        if pool.has_movable_clock {
             // Concurrent programs would advance each other's clock.
             settings.jobs = 1;
         }
-        Self::with_instances(
-            Arc::new(Instances::of_target(target)),
-            settings,
-            has_movable_clock,
-        )
-    }
-
-    fn with_instances(
-        instances: Arc<Instances>,
-        settings: Settings,
-        has_movable_clock: bool,
-    ) -> Self {
         Self {
-            instances,
+            has_movable_clock: pool.has_movable_clock,
+            instances: pool,
             settings,
-            has_movable_clock,
             batch_count: AtomicU64::new(0),
             progress: AtomicU64::new(0),
             judged_paths: Mutex::default(),
             untested_count: AtomicUsize::new(0),
-            confirmed: Mutex::default(),
+            explained: Mutex::default(),
             unsteady: Mutex::default(),
             started_programs: None,
         }
@@ -104,21 +94,16 @@ impl Explorer {
         settings: Settings,
     ) -> Self {
         launcher.set_time_limit(settings.shared.time_limit.clone());
-        // `new` adapts the settings to the clock. Its pool of one service is replaced by a pool that can grow.
-        Self {
-            instances: Arc::new(Instances::started(launcher, first.clone(), jobs)),
-            ..Self::new(Arc::new(move || first.clone()), settings)
-        }
+        let count_max = jobs.unwrap_or((PROCESSES_PER_CORE * core_count()).min(PROCESSES_MAX));
+        // Item programs use the first process without a lease.
+        let pool = Pool::started(launcher, first, settings.jobs, count_max).keeping_ports();
+        Self::with_pool(Arc::new(pool), settings)
     }
 
     /// An explorer of a fresh process of the service. It uses the current process if Lookback cannot start an independent one.
     pub(crate) async fn renewed(&self, scope: Scope) -> Result<Self, CommandError> {
-        let instances = self.instances.renewed(scope).await?;
-        Ok(Self::with_instances(
-            instances,
-            self.settings.clone(),
-            self.has_movable_clock,
-        ))
+        let pool = self.instances.renewed(scope).await?;
+        Ok(Self::with_pool(pool, self.settings.clone()))
     }
 
     pub(crate) fn settings(&self) -> &Settings {

@@ -50,7 +50,7 @@ pub struct Settings {
     /// Set if this is the dry run that estimates the cost of a run on AWS. The search tells the estimate whenever a batch of programs has
     /// ended, so that it knows which programs run at the same time.
     pub(crate) estimate: Option<lookback_account::cost::Estimate>,
-    /// Whether a new finding counts only after its case has run a second time.
+    /// Whether programs get second runs. Beside a baseline the trial repeats them instead, and on AWS they would cost money.
     pub confirms: bool,
     /// The kinds of failure to inject, such as a restart. Each random program gets one of them, in turn.
     pub faults: Vec<lookback_cases::case::fault::Fault>,
@@ -134,7 +134,7 @@ pub struct CampaignControl {
     /// The time limit of the whole run. A program that starts close to it gets less than `wait_max` for each wait, so that a hanging
     /// service cannot delay the end for long.
     pub time_limit: TimeLimit,
-    /// Whether a new difference counts only after its program has run a second time.
+    /// See [`Settings::confirms`].
     pub confirms: bool,
     /// Whether Lookback advances the service's wall clock, but not its monotonic clock. The service's timers, such as the life of a client
     /// token, may then not expire. So a difference counts only if it also shows without the steps that depend on such a timer.

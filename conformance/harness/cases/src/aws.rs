@@ -1,7 +1,6 @@
 //! Cases on real DynamoDB, where resources cost money.
 //!
-//! - [`plan`] estimates the cost of cases and of a soak.
-//! - [`guard`] runs cases and cleans up at the end, on Ctrl-C and on SIGTERM.
+//! [`plan`] estimates the cost of cases and of a soak.
 //!
 //! Calls keep to the documented rates. A throttled call is retried for over a minute, and one that exceeds a quota on
 //! concurrent work for up to `--max-wait`. Cases that only wait do not count against `--jobs`. Restores across regions use the
@@ -9,5 +8,4 @@
 //! with `lb-`, and may be indeterminate under the documented policy. Its last three statements cover what DynamoDB does in
 //! other services on the caller's behalf, so no test compares them with requests.
 
-pub mod guard;
 pub mod plan;

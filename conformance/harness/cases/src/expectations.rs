@@ -37,7 +37,7 @@ use crate::verdict::{CaseResult, Verdict};
 use crate::words;
 use changes::Change;
 pub use known::KnownDifferences;
-pub use policy::{Policy, Policy as Criteria, RerunPolicy};
+pub use policy::{Policy, Policy as Criteria};
 pub use ran::RecordedVerdict;
 pub use standing::Standing;
 

@@ -1,7 +1,7 @@
 //! Runs conformance cases against a DynamoDB-compatible service.
 //!
-//! The entry points are [`corpus::Corpus::load`] or [`case::load::parse`] to get cases, and [`run::judge_case`] or [`run::judge_many`]
-//! to run them on a [`lookback_client::Target`]. The last stage, the report, is the crate `lookback_check`.
+//! The entry points are [`corpus::Corpus::load`] or [`case::load::parse`] to get cases, and [`run::judge_case`] to run one on a
+//! [`lookback_client::Target`]. The crate `lookback_engine` runs many, and `lookback_check` has the last stage, the report.
 //!
 //! Each module uses only those of its own row and of the rows above it (`tests/stages.rs`). The first seven rows do no I/O, except
 //! to read the corpus and a file of expectations.

@@ -8,6 +8,7 @@
 
 mod action;
 pub mod build;
+mod circumstances;
 mod file;
 mod kind;
 mod templates;
@@ -22,6 +23,7 @@ use crate::case::fault::Fault;
 use crate::case::{TableSpec, generated};
 use crate::margins::{EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S};
 pub use action::{Action, Call, Each, Group, Overlap, Restart, Round};
+pub use circumstances::{Circumstances, DAY_S};
 pub use kind::Kind;
 pub(crate) use templates::Templates;
 
@@ -42,6 +44,7 @@ pub struct Program {
     /// Whether every field of its recoveries is [compared](crate::fields) with the reference model's, if the run asks for that.
     /// `explore` sets this in the programs that it draws. No file has it: a saved case checks its field in a step of its own.
     pub compares_fields: bool,
+    pub circumstances: Circumstances,
 }
 
 /// The steps in order, with the body of each loop in its place.
@@ -102,6 +105,11 @@ impl Program {
 
     pub fn faults(&self) -> impl Iterator<Item = Fault> {
         flattened(&self.steps).into_iter().filter_map(Action::fault)
+    }
+
+    /// Whether it stops the service and starts it again.
+    pub fn has_restarts(&self) -> bool {
+        self.faults().any(|it| it.shutdown().is_some())
     }
 
     /// Each run of calls that overlap, with the position of its first.

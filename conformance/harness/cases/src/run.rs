@@ -19,19 +19,21 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-pub use crate::expectations::RerunPolicy;
 pub use crate::verdict::CaseResult;
 pub use crate::verdict::{Observed, TargetReport, Verdict};
 pub use answer::Answer;
 pub use observe::lacks::UnsupportedCapabilities;
+pub use observe::poll::estimated_idle_s;
+pub use observe::printed::PRINTED_LINES_MAX;
 pub use observe::refusals::PartialRefusal;
 pub use observe::transient::relies_on_transient_status;
 pub use policy::Policy;
+pub use schedule::attempt::UNREPEATED;
 pub(crate) use schedule::attempt::run_alone;
 pub use schedule::case::{judge_case, judge_program};
-pub use schedule::instances::{PathQuestion, run_on_instances};
-pub use schedule::many::TargetLost;
-pub use schedule::many::{judge_many, judge_programs_on};
+pub use schedule::outage::PROCESS_ENDED;
+pub use schedule::seat::{Seat, TargetLost, Unrecorded, judge_in};
+pub use schedule::slots::{Slot, Slots};
 pub use steps::call::CALL_WITHIN_S;
 pub use steps::export::EXPORT_WITHIN_S;
 pub use steps::generated::source::generated_objects;
@@ -66,15 +68,9 @@ pub struct Options {
     pub shared: Arc<Shared>,
     /// The state file of `--resume`. If set, cases that wait longer than `wait_s_max` are suspended and saved there.
     pub keeper: Option<Arc<ResumeStore>>,
-    /// The rerun policy. If set, cases with unexpected verdicts run a second time.
-    pub expecting: Option<RerunPolicy>,
     pub policy: Policy,
     /// From this time on, cases stop at their next step with what they have found, as after an interruption.
     pub stops_at: Option<tokio::time::Instant>,
-    /// Whether a case is spared the second run that a jump of the clock asks for, because its failure is confirmed later.
-    pub trusts_clock: bool,
-    /// Whether a crash fails the cases that it ends, without a second run.
-    pub blames_crash: bool,
     /// The positions of the steps that are left out.
     pub omitted: Vec<String>,
 }
@@ -108,8 +104,6 @@ pub struct Shared {
     recorder: Option<Arc<Recorder>>,
     /// The log of the service, for work that never ends.
     pub incidents: lookback_reporting::incidents::IncidentLog,
-    /// The cases that a run on instances with movable clocks may leave out, each with those that replace it together.
-    pub replacements: BTreeMap<String, Vec<String>>,
     /// Whether Lookback has started the service. Nothing is then left over, and clean-up does not wait in real time.
     pub service_ends_with_run: bool,
     /// If set, a prefix that overrides [`Options::prefix`], and the counter that numbers the cases.
@@ -130,14 +124,14 @@ impl Shared {
         self.stuck_polls.store(0, Ordering::Relaxed);
     }
 
-    /// Makes [`judge_many`] record each case.
+    /// Has the runs of cases recorded.
     #[must_use]
     pub fn with_recorder(self, recorder: Option<Arc<Recorder>>) -> Self {
         Self { recorder, ..self }
     }
 
     /// Names the resources of all cases with this prefix and a shared counter, instead of [`Options::prefix`], so that one
-    /// clean-up by prefix covers many calls of [`judge_many`].
+    /// clean-up by prefix covers many batches.
     #[must_use]
     pub fn with_prefix(self, prefix: &str) -> Self {
         Self {
@@ -161,6 +155,19 @@ impl Shared {
     pub fn second_run(&self) -> Option<String> {
         lock(&self.second_run).clone()
     }
+
+    pub fn note_second_run(&self, id: Option<&str>) {
+        *lock(&self.second_run) = id.map(str::to_owned);
+    }
+
+    /// Says whether the next run of a throttled case paces its calls.
+    pub fn set_paced(&self, id: &str, is_paced: bool) {
+        let paced = &mut lock(&self.throttled_cases).paced;
+        match is_paced {
+            true => paced.insert(id.to_owned()),
+            false => paced.remove(id),
+        };
+    }
 }
 
 const RECONNECT_PAUSE: Duration = Duration::from_millis(500);
@@ -175,12 +182,10 @@ impl Options {
             reconnect_pause: RECONNECT_PAUSE,
             shared: Arc::default(),
             keeper: None,
-            expecting: None,
+
             policy: Policy::default(),
             stops_at: None,
 
-            trusts_clock: false,
-            blames_crash: false,
             omitted: Vec::new(),
         }
     }
@@ -194,16 +199,16 @@ impl Options {
     }
 
     /// The retry policy of a case.
-    fn backoff(&self) -> Backoff {
+    pub fn backoff(&self) -> Backoff {
         Backoff::new(self.reconnect_pause / 50)
     }
 
     /// Whether a case was resumed from the file of `--resume`.
-    fn has_resumed(&self, id: &str) -> bool {
+    pub fn has_resumed(&self, id: &str) -> bool {
         self.keeper.as_ref().is_some_and(|it| it.was_continued(id))
     }
 
-    fn is_interrupted(&self) -> bool {
+    pub fn is_interrupted(&self) -> bool {
         self.shared.interrupted.load(Ordering::Relaxed)
     }
 

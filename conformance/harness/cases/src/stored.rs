@@ -26,9 +26,6 @@ use crate::program::Kind;
 use crate::verdict::{CaseResult, Observed};
 pub(crate) use reading::finding_of;
 
-/// In the files of releases up to 0.6.0, the start of the reason of a case whose service was broken.
-pub(crate) const FORMER_BROKEN_REASON_PREFIX: &str = "the target is broken";
-
 /// Where and why a case failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Failure {

@@ -97,7 +97,21 @@ impl CaseResult {
         }
     }
 
-    pub(crate) fn failed(self, failure: Findings, reason: Option<String>) -> Self {
+    /// The result of a case that the end of its run has cut off.
+    pub fn unfinished(id: &str) -> Self {
+        let reason = "the run ended before this case did".to_owned();
+        Self::new(id, Verdict::Indeterminate, Some(reason))
+    }
+
+    /// Adds to the reason of a case that has passed or failed.
+    pub fn add_note(&mut self, note: &str) {
+        self.reason = Some(match self.reason.take() {
+            Some(earlier) => format!("{earlier}; {note}"),
+            None => note.to_owned(),
+        });
+    }
+
+    pub fn failed(self, failure: Findings, reason: Option<String>) -> Self {
         Self {
             verdict: Verdict::Fail,
             reason,
@@ -107,7 +121,7 @@ impl CaseResult {
     }
 
     /// Withdraws the verdict.
-    pub(crate) fn not_judged(self, why: String) -> Self {
+    pub fn not_judged(self, why: String) -> Self {
         Self {
             verdict: Verdict::Indeterminate,
             reason: Some(why),
@@ -135,7 +149,7 @@ impl CaseResult {
     }
 
     /// Whether the case failed, and the service returned wrong items.
-    pub(crate) fn has_wrong_items(&self) -> bool {
+    pub fn has_wrong_items(&self) -> bool {
         self.failure.as_ref().is_some_and(Findings::has_wrong_items)
     }
 

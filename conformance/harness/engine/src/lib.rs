@@ -1,3 +1,32 @@
-//! The engine of `check` and `explore`.
+//! The engine of `check` and `explore`. It takes a [`Source`] of programs and a [`RerunPolicy`], and has the runner of
+//! [`lookback_cases`] send each program to a process of the service.
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `run` | runs the programs of a source side by side |
+//! | [`pool`] | lends them the processes of the service, and replaces those that are spent |
+//! | `health` | notices that a program has broken its process |
+//! | `second_run` | the one table of when a program runs again, and of what both results mean together |
+//! | [`baseline`] | decides whether a change is worse than its baseline |
 
 pub mod baseline;
+mod health;
+pub mod pool;
+mod run;
+mod second_run;
+mod source;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+pub use health::may_break_target;
+pub use run::{Engine, FirstRun, judge_many};
+pub use second_run::RerunPolicy;
+pub use second_run::explanation::{Explanation, Recheck, Ruling};
+pub use source::Source;
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,6 +1,6 @@
 //! What makes `check`, `explore`, `soak` and `bench` gates in CI.
 //!
-//! `confirmation` decides which differences are failures, and `evidence` decides every exit status from what was asked for, judged and found.
+//! `evidence` decides every exit status from what was asked for, judged and found.
 //!
 //! `baseline` decides and reports whether a change is worse than the build that it started from.
 //!
@@ -14,7 +14,6 @@
 pub mod actions;
 pub mod baseline;
 pub mod causes;
-pub mod confirmation;
 pub mod evidence;
 pub mod files;
 pub mod folder;

@@ -65,6 +65,8 @@ pub struct Reproduction {
     pub is_minimal: bool,
     /// Whether the failure depends on chance.
     pub is_flaky: bool,
+    /// Whether it fails only at some times of day. Its case keeps one, which a test cannot.
+    pub needs_time_of_day: bool,
     /// How many times the test must repeat to show the failure reliably.
     pub runs: u16,
     /// Other defects that edits exposed during shrinking. They are not shrunk themselves.
@@ -113,6 +115,7 @@ impl Reproduction {
     /// Whether it is worth a pytest file.
     pub fn deserves_test(&self) -> bool {
         let lines_max = match self.ending {
+            _ if self.needs_time_of_day => return false,
             // The user has asked for the test without shrinking, however long it is.
             ShrinkEnding::AsFound => return true,
             ShrinkEnding::Stopped => return false,
@@ -126,6 +129,9 @@ impl Reproduction {
     pub fn why_no_test(&self) -> &'static str {
         match self.ending {
             ShrinkEnding::Stopped => "shrinking was stopped, or its time ran out",
+            _ if self.needs_time_of_day => {
+                "it depends on the time of day, which its case keeps and pytest cannot set"
+            }
             _ if self.is_always_skipped() => {
                 "it needs hours or days to pass, and pytest cannot advance this service's clock"
             }
@@ -171,6 +177,9 @@ impl Reproduction {
         story.fact("rule", &clause.map(Clause::citation).unwrap_or_default());
         if self.runs > 1 {
             story.fact("flaky", &format!("the test runs {} times", self.runs));
+        }
+        if self.needs_time_of_day {
+            story.fact("when", "only at some times of day");
         }
         if self.sequence.restart_count() > 0 {
             let name = pytest::RESTART_VARIABLE;

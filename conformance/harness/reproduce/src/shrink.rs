@@ -75,6 +75,8 @@ pub enum NotReproduced {
     ByModel,
     /// The literal case does not fail on the service in the same way as the original.
     ByService,
+    /// It fails only beside other programs, which a test does not have.
+    NeedsCompany,
     /// The run was stopped, or its time ran out, before the failure was confirmed.
     OutOfTime,
     /// A defect of Lookback, which has to end the run.
@@ -86,6 +88,7 @@ impl std::fmt::Display for NotReproduced {
         out.write_str(match self {
             Self::ByModel => "the reference model does not confirm what its calls expect",
             Self::Internal(why) => why,
+            Self::NeedsCompany => "it fails only beside the other programs that its case keeps",
             Self::OutOfTime => "the run was stopped, or its time ran out",
             Self::ByService => {
                 "its calls alone did not fail again, so it may be flaky or need other traffic"
@@ -344,6 +347,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
             has_failed_job: failing.rejections.has_failed_job,
             is_minimal: ending == ShrinkEnding::Minimal,
             is_flaky: runs.is_some(),
+            needs_time_of_day: false,
             runs: runs.unwrap_or(1),
             others: Vec::new(),
         }

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_many};
+use lookback_cases::run::{CaseResult, Options, Verdict};
 use lookback_client::http::HttpClient;
 use lookback_client::{Identities, Request, Target};
+use lookback_engine::judge_many;
 use lookback_in_process::reference;
 use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
@@ -30,9 +31,16 @@ pub async fn run(choices: Choices, cases: &[&Case]) -> Vec<CaseResult> {
         .await
         .unwrap();
     let target: Arc<dyn Target> = Arc::new(started.endpoint);
-    let runs = judge_many(|| target.clone(), cases, 1, &Options::new(), |_| {})
-        .await
-        .unwrap();
+    let shared_target = target.clone();
+    let runs = judge_many(
+        move || shared_target.clone(),
+        cases,
+        1,
+        &Options::new(),
+        |_| {},
+    )
+    .await
+    .unwrap();
     assert!(runs.iter().all(|run| run.leftovers.is_empty()), "{runs:#?}");
     target.wait(Duration::from_secs(3600)).await.unwrap();
     for (operation, list_member) in [

@@ -4,8 +4,10 @@
 use std::sync::Arc;
 
 use lookback_cases::case::Case;
-use lookback_cases::run::{CaseResult, Options, TargetLost, judge_many};
+use lookback_cases::run::{CaseResult, Options, TargetLost};
 use lookback_client::{Identities, Target};
+use lookback_engine::pool::Pool;
+use lookback_engine::{Engine, RerunPolicy};
 use lookback_in_process::reference;
 use lookback_reference::Settings;
 
@@ -25,6 +27,7 @@ pub async fn judge_on_two_servers(
     settings: Settings,
     cases: &[&Case],
     options: &Options,
+    reruns: &RerunPolicy,
     mut on_result: impl FnMut(&CaseResult),
 ) -> Result<Vec<CaseResult>, TargetLost> {
     let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
@@ -33,26 +36,27 @@ pub async fn judge_on_two_servers(
     let [first_cases, second_cases] = divide(cases);
     let second_cases: Vec<Case> = second_cases.into_iter().cloned().collect();
     let second_thread = tokio::task::spawn_blocking({
-        let (identities, options, send_result) = (
-            first_server.describe().identities.clone(),
-            options.clone(),
-            send_result.clone(),
-        );
-        move || run_on_fresh_servers(&settings, &identities, &second_cases, &options, send_result)
+        let identities = first_server.describe().identities.clone();
+        let (options, reruns, send_result) = (options.clone(), reruns.clone(), send_result.clone());
+        move || {
+            run_on_fresh_servers(
+                &settings,
+                &identities,
+                &second_cases,
+                &options,
+                &reruns,
+                send_result,
+            )
+        }
     });
     let progress = async {
         while let Some(run) = finished.recv().await {
             on_result(&run);
         }
     };
+    let engine = engine_on(first_server, options, reruns);
     let (runs, second_runs, ()) = tokio::join!(
-        judge_many(
-            || first_server.clone(),
-            &first_cases,
-            1,
-            options,
-            send_result
-        ),
+        engine.results(first_cases.as_slice(), send_result),
         second_thread,
         progress
     );
@@ -60,6 +64,11 @@ pub async fn judge_on_two_servers(
     runs.extend(second_runs.map_err(|error| TargetLost(error.to_string()))??);
     runs.sort_by(|a, b| a.id.cmp(&b.id));
     Ok(runs)
+}
+
+fn engine_on(server: Arc<dyn Target>, options: &Options, reruns: &RerunPolicy) -> Engine {
+    let pool = Pool::of_target(Arc::new(move || server.clone()), 1);
+    Engine::new(Arc::new(pool), options.clone(), reruns.clone())
 }
 
 /// Divides the cases into two lists of about equal running time.
@@ -91,6 +100,7 @@ fn run_on_fresh_servers(
     identities: &Identities,
     cases: &[Case],
     options: &Options,
+    reruns: &RerunPolicy,
     mut on_result: impl FnMut(&CaseResult),
 ) -> Result<Vec<CaseResult>, TargetLost> {
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -103,10 +113,8 @@ fn run_on_fresh_servers(
         for batch in cases.split_inclusive(|case| case.has_bulk_data()) {
             let server = reference::start(settings.clone(), identities.clone()).await;
             let server = server.map_err(|error| TargetLost(error.to_string()))?;
-            let target: Arc<dyn Target> = Arc::new(server.endpoint);
-            runs.extend(
-                judge_many(move || target.clone(), batch, 1, options, &mut on_result).await?,
-            );
+            let engine = engine_on(Arc::new(server.endpoint), options, reruns);
+            runs.extend(engine.results(batch, &mut on_result).await?);
             server.running.shutdown().await;
         }
         Ok(runs)

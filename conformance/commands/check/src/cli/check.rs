@@ -7,13 +7,11 @@ mod disagreement;
 mod evidence;
 mod execute;
 mod failed;
-mod flaky;
 mod incidents;
 mod options;
 pub(super) mod output;
 mod own_cases;
 mod pytest;
-mod recount;
 mod replay;
 mod rerun;
 mod select;
@@ -27,10 +25,11 @@ use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::expectations::Standing;
 use lookback_cases::recording::Recorder;
 use lookback_cases::resume::{ResumeStore, invocation};
-use lookback_cases::run::{CaseResult, Options, PathQuestion, Shared, UnsupportedCapabilities};
+use lookback_cases::run::{CaseResult, Options, Shared, UnsupportedCapabilities};
 use lookback_command::{
     CommandError, EXIT_ERROR, INTERRUPTED, Signals, columns, listen, print, print_diagnostic,
 };
+use lookback_engine::RerunPolicy;
 use lookback_gate::baseline::publish_error;
 use lookback_reporting::incidents::IncidentLog;
 use lookback_service::aws;
@@ -40,7 +39,7 @@ use lookback_service::setup::{self, TargetSetup};
 use super::args::CheckArgs;
 use super::profile;
 use super::profile::Profile;
-use crate::check::{ExpectationFile, Selection};
+use crate::check::{ExpectationFile, PathQuestion, Selection, Sparing};
 use crate::cli::progress::Progress;
 use crate::report::paths::TableOfPaths;
 use crate::report::{Judged, TargetReport, promises};
@@ -289,7 +288,7 @@ impl<'a> Check<'a> {
     ) -> Result<Results, CommandError> {
         let (args, mut cases) = (self.args, self.cases.clone());
         let policy = args.policy(self.corpus, &self.expectation_file, Some(setup));
-        let mut options = args.run_options(policy, self.resume_store.clone());
+        let mut options = args.run_options(self.resume_store.clone());
         let (target, movable_clock) = (setup.target(), setup.description.movable_clock);
         match &self.resume_store {
             Some(store) => {
@@ -321,7 +320,6 @@ impl<'a> Check<'a> {
         let mut shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
         shared.service_ends_with_run = setup.started.is_some();
         shared.incidents = self.incidents.clone();
-        shared.replacements = self.replacements();
         options.policy.skips_real_timers = self.selection.smoke.is_some();
 
         // Expectations and recordings are about every case, and not only about the table of paths.
@@ -329,17 +327,29 @@ impl<'a> Check<'a> {
             self.selection.smoke.is_some() && !self.output.has_expectations && recorder.is_none();
         options.policy.repeats_unexplained_loss = is_first_look;
         options.shared = Arc::new(shared.with_recorder(recorder.clone().or(spare_recorder)));
-        // Each of its cases has run alone anyway, so only a server error or a lost connection is worth a second run.
-        if is_first_look && movable_clock && setup.started.is_some() {
-            options.expecting = None;
-        }
+        // In a first look, a case that has had a process to itself needs no explanation.
+        let has_run_alone = is_first_look && movable_clock && setup.started.is_some();
+        let reruns = RerunPolicy {
+            expectations: (!has_run_alone).then(|| Arc::new(policy)),
+            doubts_clock: true,
+            isolates_crashes: true,
+            repeats_lost_connections: true,
+            // More runs would cost money or days, or be missing from the recording.
+            repeats_often: !args.aws.aws && args.resume.is_none() && args.record.is_none(),
+        };
         let table = TableOfPaths(self.corpus);
         let question = is_first_look.then_some(&table as &dyn PathQuestion);
 
         let started = Instant::now();
-        let watch = execute::Watch {
+        let progress = Progress::of(Some("cases"), cases.len(), &options).hinting(reruns.clone());
+        let sparing = Sparing {
             question,
-            ..execute::Watch::of(Progress::of(Some("cases"), cases.len(), &options))
+            replacements: self.replacements(),
+        };
+        let watch = execute::Watch {
+            progress,
+            reruns,
+            sparing,
         };
         let (mut runs, completion) =
             execute::run_cases(args, setup, &cases, &options, watch, signals).await?;
@@ -362,22 +372,6 @@ impl<'a> Check<'a> {
         })
     }
 
-    /// Runs a case once more, alone.
-    async fn run_again(
-        &self,
-        setup: &TargetSetup,
-        case: &Case,
-        completion: &mut Completion,
-    ) -> Result<Vec<CaseResult>, CommandError> {
-        let options = self.args.options_without_reruns(self.corpus, setup)?;
-        let watch = execute::Watch::of(Progress::of(None, 1, &options));
-        let signals = (listen()?, listen()?);
-        let (runs, end) =
-            execute::run_cases(self.args, setup, &[case], &options, watch, signals).await?;
-        completion.interrupted |= end.interrupted;
-        Ok(runs)
-    }
-
     /// Adds the checks that go beyond the cases, prints and writes the report, and returns the exit status.
     async fn report(
         &mut self,
@@ -385,12 +379,12 @@ impl<'a> Check<'a> {
         mut results: Results,
         soak: impl Future<Output = Result<u8, CommandError>>,
     ) -> Result<u8, CommandError> {
-        self.repeat_flaky(setup, &mut results).await?;
         let update_message = match results.completion.is_complete() {
             true => self.update_expectations(&results.runs, &results.options),
             false => Ok(String::new()),
         };
-        let flaky = self.recount(setup, &mut results).await?;
+        let varying = results.runs.iter().filter(|it| it.trail.loss_varies);
+        let flaky = Vec::from_iter(varying.map(|it| it.id.clone()));
         setup.stop().await;
         own_cases::note_doubts(self.corpus, &mut results.runs).await;
         let report = self.report_of(&results.runs, Some(setup), results.took_s);

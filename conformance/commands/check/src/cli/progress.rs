@@ -6,6 +6,7 @@ use std::time::Duration;
 use indicatif::ProgressDrawTarget;
 use lookback_cases::run::{CaseResult, Options, Verdict};
 use lookback_command::Bar;
+use lookback_engine::RerunPolicy;
 use tokio::task::JoinHandle;
 
 /// A step that lasts this long is named.
@@ -18,6 +19,8 @@ pub struct Progress {
     bar: Bar,
     failed: usize,
     options: Options,
+    /// Says which results deserve a hint. Without it, none does.
+    reruns: Option<RerunPolicy>,
     /// The missing capabilities for which a hint has been printed.
     suggested: BTreeSet<String>,
     /// The task that names a long step while no case finishes.
@@ -58,7 +61,16 @@ impl Progress {
             long_steps,
             failed: 0,
             options: options.clone(),
+            reruns: None,
             suggested: BTreeSet::new(),
+        }
+    }
+
+    #[must_use]
+    pub fn hinting(self, reruns: RerunPolicy) -> Self {
+        Self {
+            reruns: Some(reruns),
+            ..self
         }
     }
 
@@ -68,7 +80,8 @@ impl Progress {
         self.bar
             .advance(1, format!("{} fail, last {}", self.failed, run.id));
         // A result that needs no rerun, such as an expected verdict, needs no hint either.
-        if self.options.expecting.is_some() && self.options.expects(run) {
+        let deserves_hint = |it: &RerunPolicy| it.expectations.is_none() || it.questions(run);
+        if !self.reruns.as_ref().is_some_and(deserves_hint) {
             return;
         }
         // The hint is printed early, because on a real clock each case may wait a minute for the missing capability.

@@ -21,7 +21,7 @@ use lookback_cases::expectations::Expectations;
 use lookback_cases::expectations::known::Entry;
 use lookback_cases::finding::{Blamed, Findings, RecoveryPath, Tier, Verdict};
 use lookback_cases::pattern::difference::shortened;
-use lookback_cases::run::{CaseResult, PathQuestion};
+use lookback_cases::run::CaseResult;
 use lookback_cases::words;
 use lookback_command::counted;
 
@@ -29,6 +29,7 @@ use super::case::selector;
 use super::causes::most_important;
 use super::table::title;
 use super::{Judged, Report};
+use crate::check::PathQuestion;
 pub use counts::table_of_counts;
 use shows::{CaseEnding, Shows, against_path, live_defect, of_live_table, of_path};
 

@@ -56,6 +56,13 @@ impl Finding {
         if self.is_flaky {
             story.fact("flaky", "it did not happen again");
         }
+        if !self.company.is_empty() {
+            let others = lookback_command::counted(self.company.len(), "other program");
+            story.fact(
+                "beside",
+                &format!("it passes alone, and fails with {others}, which its case keeps"),
+            );
+        }
         story
     }
 

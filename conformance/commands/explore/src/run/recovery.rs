@@ -2,7 +2,7 @@
 //! all run their programs through this file.
 //!
 //! [`Explorer::execute`] takes generated programs, and returns an [`Execution`] for each. [`Explorer::run_cases`] takes finished cases.
-//! Both end in [`Explorer::run_cases_with`], which leases a process of the service and calls the case runner.
+//! Both hand them to the [`Engine`].
 //!
 //! A generated program has two forms: [`Drawn`] is what the generator returns, and the *case*, a [`Program`], is the same converted for the
 //! runner. A *fault* is a failure that a program injects on purpose, such as a restart of the service.
@@ -13,14 +13,12 @@ use std::sync::{Arc, Mutex};
 
 use lookback_cases::finding::{Finding, Findings};
 use lookback_cases::program::Program;
-use lookback_cases::run::{
-    CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_program, judge_programs_on,
-};
+use lookback_cases::run::{CaseResult, Options, TargetLost, Verdict, judge_program};
 use lookback_cases::verdict::trail::Ending;
 use lookback_cases::words;
 use lookback_client::Identities;
 use lookback_command::CommandError;
-use lookback_gate::confirmation::Ruling;
+use lookback_engine::{Engine, Explanation, FirstRun, RerunPolicy};
 use lookback_in_process::model::Model;
 use lookback_machine::Feature;
 use lookback_reference::{Choices, Settings};
@@ -53,6 +51,8 @@ pub(crate) struct Execution {
     /// The program in the form that the case runner executed.
     pub case: Program,
     pub run: CaseResult,
+    /// If it has failed: the programs that have run on its process before it, or at the same time.
+    pub company: Vec<Arc<Program>>,
     /// If the program has faults and has failed: the result of the same program without them.
     pub without_faults: Option<CaseResult>,
     /// Generates the program again, which takes less memory than keeping it.
@@ -62,43 +62,10 @@ pub(crate) struct Execution {
     /// If set, its findings and recoveries are reported, but it is left out of the counts of programs and steps, and an inconclusive
     /// ending is not reported.
     pub is_uncounted: bool,
-    /// For each cause (class of failures) whose case was rerun and checked on the model, whether it counts as a failure.
-    pub rulings: BTreeMap<String, Ruling>,
+    /// For each cause (class of failures) whose case was rerun and checked on the model, what that has shown.
+    pub explanations: BTreeMap<String, Explanation>,
     /// Set if the confirmation of one of those causes was inconclusive: the reason.
     pub not_judged: Option<String>,
-}
-
-/// How a batch of cases runs.
-#[derive(Clone)]
-pub(crate) struct RunOptions {
-    /// The limit on each wait in real time, in seconds.
-    pub wait_s_max: u64,
-    /// Cases stop at this time with what they have found.
-    pub until: Option<Instant>,
-    /// If set, a failure is not rerun to rule out that a jump of the clock caused it.
-    pub trusts_clock: bool,
-    /// The positions in the case, such as `steps/3`, of the steps that the runner has to skip.
-    pub omitted: Vec<String>,
-}
-
-impl RunOptions {
-    /// The options that `lookback check` uses.
-    pub fn as_in_check(wait_s_max: u64) -> Self {
-        Self {
-            wait_s_max,
-            until: None,
-            trusts_clock: false,
-            omitted: Vec::new(),
-        }
-    }
-
-    /// The options for the search and the shrinker. They set `trusts_clock`, because their failures are confirmed later anyway.
-    pub fn unconfirmed(wait_s_max: u64) -> Self {
-        Self {
-            trusts_clock: true,
-            ..Self::as_in_check(wait_s_max)
-        }
-    }
 }
 
 /// A program of a batch, with the case that the runner takes.
@@ -109,41 +76,61 @@ struct Prepared {
 
 /// The result of a prepared program.
 struct Finished {
-    run: CaseResult,
+    run: FirstRun,
     /// Whether the deadline stopped the program before it had a verdict.
     is_cut_off: bool,
 }
 
-/// Whether a case restarts the service.
-pub(crate) fn restarts(case: &Program) -> bool {
-    case.faults().any(|it| it.shutdown().is_some())
-}
-
 impl Explorer {
+    /// The options of the runner for the next batch, in which no wait takes more than `wait_s_max` seconds of real time.
+    pub(crate) fn options(&self, wait_s_max: u64) -> Options {
+        let defaults = Options::new();
+        let batch_number = self.batch_count.fetch_add(1, Ordering::Relaxed);
+        Options {
+            prefix: format!("{}-{batch_number}", defaults.prefix),
+            wait_s_max: wait_s_max as f64,
+            policy: self.settings.policy,
+            shared: Arc::clone(&self.settings.shared),
+            ..defaults
+        }
+    }
+
+    /// Which programs run again if their results are final. The search examines its failures later, and only one for each cause.
+    pub(crate) fn reruns(&self) -> RerunPolicy {
+        RerunPolicy {
+            doubts_clock: self.settings.confirms,
+            repeats_lost_connections: self.settings.confirms,
+            repeats_often: self.settings.confirms,
+            ..RerunPolicy::default()
+        }
+    }
+
+    pub(crate) fn engine(&self, options: Options, reruns: RerunPolicy) -> Engine {
+        Engine::new(self.instances.clone(), options, reruns)
+    }
+
     /// Runs cases concurrently. The results are sorted by id.
     pub(crate) async fn run_cases(
         &self,
         cases: &[Program],
         wait_s_max: u64,
     ) -> Result<Vec<CaseResult>, TargetLost> {
-        // A run that confirms no findings, such as one with a baseline, also skips the rerun that rules out a clock jump.
-        let options = if self.settings.confirms {
-            RunOptions::as_in_check(wait_s_max)
-        } else {
-            RunOptions::unconfirmed(wait_s_max)
-        };
-        // A restart would disturb other cases on the same process, so run one case at a time. Otherwise all make one batch.
-        let batch_size = if cases.iter().any(restarts) {
-            1
-        } else {
-            cases.len().max(1)
-        };
-        let mut runs = Vec::new();
-        for batch in cases.chunks(batch_size) {
-            runs.extend(self.run_cases_with(batch, options.clone(), |_| {}).await?);
-        }
-        runs.sort_by(|one, other| one.id.cmp(&other.id));
-        Ok(runs)
+        let engine = self.engine(self.options(wait_s_max), self.reruns());
+        let runs = in_own_task(engine, cases.to_vec(), |_| {}).await?;
+        Ok(runs.into_iter().map(|run| run.result).collect())
+    }
+
+    /// Runs a program once, whatever its result is.
+    pub(crate) async fn run_once(
+        &self,
+        program: Program,
+    ) -> Result<Option<CaseResult>, TargetLost> {
+        let engine = self.engine(
+            self.options(self.settings.wait_s_max),
+            RerunPolicy::default(),
+        );
+        let mut runs = in_own_task(engine, vec![program], |_| {}).await?;
+        Ok(runs.pop().map(|run| run.result))
     }
 
     /// If a program with injected faults has failed, reruns it without them, up to its last failing step. The result shows which
@@ -165,75 +152,8 @@ impl Explorer {
             return Ok(());
         }
         let faultless = Drawn::from(script.without_faults().ending_at(last_step));
-        let options = RunOptions::unconfirmed(self.settings.wait_s_max);
-        let mut runs = self
-            .run_cases_with(&[faultless.runnable(ONLY_POSITION)], options, |_| {})
-            .await?;
-        execution.without_faults = runs.pop();
+        execution.without_faults = self.run_once(faultless.runnable(ONLY_POSITION)).await?;
         Ok(())
-    }
-
-    /// The options of the runner for the next batch.
-    fn runner_options(&self, options: RunOptions) -> Options {
-        let defaults = Options::new();
-        let batch_number = self.batch_count.fetch_add(1, Ordering::Relaxed);
-        Options {
-            prefix: format!("{}-{batch_number}", defaults.prefix),
-            wait_s_max: options.wait_s_max as f64,
-            stops_at: options.until,
-            trusts_clock: options.trusts_clock,
-            omitted: options.omitted,
-            // A crash of the service fails the cases that it ends, without a second run.
-            blames_crash: true,
-            policy: self.settings.policy,
-            shared: Arc::clone(&self.settings.shared),
-            // Shrinking repeats a failed case anyway.
-            expecting: Some(never_rerun()),
-            ..defaults
-        }
-    }
-
-    /// Runs cases concurrently on one process of the service, and calls `on_finished` as each ends.
-    pub(crate) async fn run_cases_with(
-        &self,
-        cases: &[Program],
-        options: RunOptions,
-        mut on_finished: impl FnMut(&CaseResult),
-    ) -> Result<Vec<CaseResult>, TargetLost> {
-        let options = self.runner_options(options);
-        if cases.is_empty() {
-            return Ok(Vec::new());
-        }
-        let lease = match self.instances.lease().await {
-            Ok(lease) => lease,
-            Err(CommandError(why)) => {
-                return Ok(cases.iter().map(|it| not_run(it, &why)).collect());
-            }
-        };
-        let has_restart = cases.iter().any(restarts);
-        let instance = lease.instance();
-        let factory = lease.factory();
-        let cases = cases.to_vec();
-        let jobs = self.settings.jobs;
-        let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
-        // Spawn a task, because comparing one program's items in the caller's task would block all other programs. A `JoinSet` aborts
-        // the task if this future is dropped.
-        let mut task = JoinSet::new();
-        task.spawn(async move {
-            let report = |run: &CaseResult| drop(sender.send(run.clone()));
-            let runs =
-                judge_programs_on(instance.as_ref(), &*factory, &cases, jobs, &options, report);
-            Box::pin(runs).await
-        });
-        while let Some(run) = finished.recv().await {
-            if has_restart && run.failure.is_some() {
-                // The restart may have corrupted the service's store, so have the process replaced before other cases use it.
-                lease.note_damage();
-            }
-            on_finished(&run);
-        }
-        // The set has only this one task.
-        task.join_all().await.pop().unwrap_or(Ok(Vec::new()))
     }
 
     /// Runs programs concurrently. They stop at `until` with what they have found, unless they ignore the time limit.
@@ -289,16 +209,20 @@ impl Explorer {
                 on_finished(&program.planned);
             }
         };
-        let options = RunOptions {
-            until,
-            ..RunOptions::unconfirmed(wait_s_max)
+        let options = Options {
+            stops_at: until,
+            ..self.options(wait_s_max)
         };
-        let runs = self.run_cases_with(&cases, options, report).await?;
+        let reruns = RerunPolicy {
+            doubts_clock: false,
+            ..self.reruns()
+        };
+        let runs = in_own_task(self.engine(options, reruns), cases, report).await?;
         let is_late = until.is_some_and(|deadline| Instant::now() >= deadline);
         let mut results = BTreeMap::new();
         for run in runs {
-            let is_cut_off = is_late && run.trail.ending == Some(Ending::Indeterminate);
-            results.insert(run.id.clone(), Finished { run, is_cut_off });
+            let is_cut_off = is_late && run.result.trail.ending == Some(Ending::Indeterminate);
+            results.insert(run.result.id.clone(), Finished { run, is_cut_off });
         }
         Ok(results)
     }
@@ -312,11 +236,12 @@ impl Execution {
             probed: planned.probed,
             redraw: planned.redraw,
             case,
-            run: finished.run,
+            run: finished.run.result,
+            company: finished.run.company,
             without_faults: None,
             is_cut_off: finished.is_cut_off,
             is_uncounted: finished.is_cut_off,
-            rulings: BTreeMap::new(),
+            explanations: BTreeMap::new(),
             not_judged: None,
         }
     }
@@ -344,18 +269,24 @@ impl Execution {
     }
 }
 
-/// The policy under which the runner accepts every result, and reruns no case to confirm its failure.
-fn never_rerun() -> RerunPolicy {
-    RerunPolicy {
-        expects: Arc::new(|_| true),
-        proofs: 0,
+/// Runs programs in a task of their own, because comparing their items in the caller's task would block all others. Calls
+/// `on_finished` as each ends.
+async fn in_own_task(
+    engine: Engine,
+    programs: Vec<Program>,
+    mut on_finished: impl FnMut(&CaseResult),
+) -> Result<Vec<FirstRun>, TargetLost> {
+    let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
+    // A `JoinSet` aborts the task if this future is dropped.
+    let mut task = JoinSet::new();
+    task.spawn(async move {
+        let report = |run: &CaseResult| drop(sender.send(run.clone()));
+        Box::pin(engine.run(programs.as_slice(), report)).await
+    });
+    while let Some(run) = finished.recv().await {
+        on_finished(&run);
     }
-}
-
-/// The result of a case that did not run, because no process of the service was available.
-fn not_run(case: &Program, why: &str) -> CaseResult {
-    let reason = format!("it was not run: {why}");
-    CaseResult::new(&case.id, Verdict::Indeterminate, Some(reason))
+    task.join_all().await.pop().unwrap_or(Ok(Vec::new()))
 }
 
 /// Why a case does not pass on the reference model; `None` if it does.

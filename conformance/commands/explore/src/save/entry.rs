@@ -53,19 +53,6 @@ pub(crate) enum Content {
     Written(Value),
 }
 
-/// The claim that a program shows a defect of the service, which `Explorer::examine` tests before the program is reported or saved.
-pub(crate) struct Claim<'a> {
-    pub program: &'a Program,
-    /// How the program has failed.
-    pub failure: &'a Failure,
-    pub tier: Tier,
-    /// The positions of the steps to leave out when it is rerun. They are earlier requests that the service accepted although it had to
-    /// reject them, and that may have caused this failure.
-    pub omitted_steps: Vec<String>,
-    /// Whether it may run on the service again. If not, it only runs on the reference model.
-    pub may_rerun: bool,
-}
-
 /// The files of a shrunk entry.
 pub(crate) struct Paths {
     pub case: PathBuf,
@@ -150,6 +137,7 @@ impl Entry {
         Some(Program {
             id: self.program.id.clone(),
             kind: self.program.kind,
+            circumstances: self.program.circumstances.clone(),
             ..shrunk.program(clause)?
         })
     }
@@ -179,6 +167,7 @@ impl Entry {
     /// Writes the case over its earlier version if nobody has touched that, or else into a new file in `folder`. Also updates `self.file`,
     /// and the checksum and the failure id in `self.found`.
     pub fn write_case(&mut self, folder: &Folder) -> Result<PathBuf, CommandError> {
+        self.found.keep(&self.program.circumstances);
         let mut content = self.to_json();
         // The checksum leaves out `found`, so that can be updated afterwards.
         self.found.case_crc = Some(case_crc(&content));

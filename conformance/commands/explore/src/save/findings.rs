@@ -29,10 +29,12 @@ impl Entry {
         let failure = Failure::clone(finding.failure.as_ref()?);
         let found = Found::new(finding.cause.clone(), finding.tier);
         let script = finding.shortest()?.script;
+        let mut program = program_citing(&script, &finding.clause)?;
+        program.circumstances.company.clone_from(&finding.company);
         let entry = Self {
             name: finding.file_name(),
             title: title.clone(),
-            program: program_citing(&script, &finding.clause)?,
+            program,
             content: Content::Script {
                 script,
                 why: why.clone(),
@@ -59,6 +61,7 @@ impl Entry {
             // A *detour* is the runner sending plain writes in place of a write that a service does not support. The model has no PartiQL,
             // so a case with PartiQL runs on it only if this setting is kept.
             takes_detours: self.program.takes_detours,
+            circumstances: self.program.circumstances.clone(),
             ..checking
         };
         Some(Self {

@@ -1,5 +1,4 @@
-//! Confirms a new difference by rerunning it before it is reported or saved. [`lookback_gate::confirmation`] has the rules that
-//! decide from the rerun whether the difference is a failure.
+//! Examines a new failure before it is reported or saved. The engine's [table](lookback_engine::Explanation) says whether it stands.
 
 pub(super) mod items;
 mod recovery;

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use futures::StreamExt as _;
 use lookback_command::Shard;
 
-use super::confirm::items::confirm;
+use super::confirm::items::withdraw_effects_of_timers;
 use crate::judge::items::Pair;
 use crate::judge::items::results::CampaignResult;
 use crate::run::joined;
@@ -84,11 +84,11 @@ pub async fn explore_saving(
         for incident in program_result.left_out.drain(..) {
             control.incidents.add(incident);
         }
-        // `confirm` reruns the program if it has new differences, and removes those that the rerun does not confirm.
-        if control.confirms && !program_result.differences.is_empty() {
+        if control.confirms && control.has_unmoved_timers && !program_result.differences.is_empty()
+        {
             let program = plan.program(number);
             let differences = &mut program_result.differences;
-            confirm(pair, control, number, &program, differences, &mut result).await;
+            withdraw_effects_of_timers(pair, control, number, &program, differences, &result).await;
         }
         result.add(pair, number, program_result);
         if let Some(drafts) = drafts {

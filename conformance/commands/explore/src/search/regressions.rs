@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use lookback_cases::case::{Case, load};
 use lookback_cases::finding::{Findings, Tier};
-use lookback_cases::run::{CaseResult, TargetLost, Verdict};
+use lookback_cases::run::{TargetLost, Verdict};
 use lookback_cases::stored::outline::by_step;
 use lookback_cases::{story, words};
 use lookback_command::CommandError;
@@ -27,9 +27,6 @@ use crate::judge::recovery::{Finding, SavedFailure, Summary};
 use crate::run::Explorer;
 use crate::run::recovery::explanation;
 use crate::save::{Drafts, has_failure_id, is_as_saved};
-
-/// The maximum number of concurrent reruns of a flaky case.
-const CONCURRENT_REPEATS_MAX: usize = 10;
 
 /// The cases in the `.json` files of a folder and its subfolders, each with its path as its id. A missing folder has none.
 ///
@@ -210,7 +207,7 @@ impl Explorer {
             let Some(case) = cases.iter().find(|it| it.id == run.id) else {
                 continue;
             };
-            let run = self.repeat_if_flaky(case, run, summary).await?;
+            summary.leftovers.extend_from_slice(&run.leftovers);
             summary.replayed += 1;
             let detail = format!("{}: {}", case.id, explanation(&run));
             let outcome = match (&run.failure, run.verdict) {
@@ -240,30 +237,6 @@ impl Explorer {
             });
         }
         Ok(())
-    }
-
-    /// Reruns a flaky case until it stops passing, or has run as many times as its file specifies in `found.runs`.
-    async fn repeat_if_flaky(
-        &self,
-        case: &Case,
-        mut run: CaseResult,
-        summary: &mut Summary,
-    ) -> Result<CaseResult, TargetLost> {
-        summary.leftovers.extend_from_slice(&run.leftovers);
-        let runs_max = case.found().and_then(|it| it.runs).unwrap_or(1);
-        let mut runs_left = usize::from(runs_max).saturating_sub(1);
-        while runs_left > 0 && run.verdict == Verdict::Pass {
-            let copies = vec![case.program().clone(); runs_left.min(CONCURRENT_REPEATS_MAX)];
-            runs_left -= copies.len();
-            for next in self.run_cases(&copies, self.settings.wait_s_max).await? {
-                summary.leftovers.extend_from_slice(&next.leftovers);
-                // Keep the first failure, or else the last run without a verdict.
-                if run.failure.is_none() && next.verdict != Verdict::Pass {
-                    run = next;
-                }
-            }
-        }
-        Ok(run)
     }
 
     /// Adds the finding of a saved case that fails to `summary`, and returns the outcome of the case.

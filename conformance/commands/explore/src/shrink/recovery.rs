@@ -8,7 +8,6 @@ use lookback_cases::run::CaseResult;
 use lookback_reproduce::Limits;
 
 use crate::run::Explorer;
-use crate::run::recovery::RunOptions;
 
 /// See [`Explorer::confirmation_time`], which allows for this many runs of a program that waits as long as it may.
 const CONFIRMATION_ROUNDS: u64 = 3;
@@ -16,12 +15,7 @@ const CONFIRMATION_ROUNDS: u64 = 3;
 impl Explorer {
     /// Runs one of the shrinker's candidates on the service. `None` if it could not be run.
     pub(crate) async fn run_case(&self, case: Program) -> Option<CaseResult> {
-        // With these options, a failure is not rerun to rule out that a jump of the clock caused it.
-        let options = RunOptions::unconfirmed(self.settings.wait_s_max);
-        self.run_cases_with(&[case], options, |_| {})
-            .await
-            .ok()?
-            .pop()
+        self.run_once(case).await.ok()?
     }
 
     /// The limits for shrinking on this service. Shrinking ends when `stops` returns true. `progress` receives the number of candidates

@@ -83,6 +83,9 @@ pub(super) fn case_of(id: String, source: Value) -> Result<Case, Problem> {
         ..Program::default()
     };
     program.overlap_as_in(&source);
+    if let Some(found) = &fields.found {
+        program.circumstances = found.circumstances(&program.id)?;
+    }
     Ok(Case {
         program,
         source,

@@ -1,11 +1,18 @@
 //! The field `found`, in which `explore` notes what a saved case stands for.
 
+use std::sync::Arc;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::Case;
+use super::load;
 use super::schema::add_field;
+use super::walk::Problem;
 use crate::finding::Tier;
+use crate::json::Json;
+use crate::program::Circumstances;
 
 pub const FOUND: &str = "found";
 
@@ -33,6 +40,12 @@ pub struct Found {
     /// How often a replay runs the case, if its failure depends on chance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub runs: Option<u16>,
+    /// When the case begins on a movable clock, in seconds after midnight (UTC).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_of_day_s: Option<u32>,
+    /// Other cases that run first on the same service, if the failure needs them. Their own results do not count.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub beside: Vec<Value>,
 }
 
 impl Found {
@@ -47,7 +60,42 @@ impl Found {
             case_crc: None,
             failure: None,
             runs: None,
+            time_of_day_s: None,
+            beside: Vec::new(),
         }
+    }
+
+    /// Keeps the time of day and the company of a program that is saved.
+    pub fn keep(&mut self, circumstances: &Circumstances) {
+        self.time_of_day_s = circumstances.time_of_day_s;
+        self.beside.clear();
+        for other in &circumstances.company {
+            let mut found = Self::new(String::new(), self.tier);
+            found.causes.clear();
+            found.time_of_day_s = other.circumstances.time_of_day_s;
+            let mut file = other.file();
+            file.set("title", "Other work that the failure needs");
+            file.set(FOUND, json!(found));
+            self.beside.push(file);
+        }
+    }
+
+    /// The circumstances of the case with this id.
+    pub(super) fn circumstances(&self, id: &str) -> Result<Circumstances, Problem> {
+        let mut company = Vec::new();
+        for (position, file) in self.beside.iter().enumerate() {
+            let other = load::of_file(&format!("{id} beside {position}"), file.clone());
+            let other = other.map_err(|mut problem| {
+                problem.pointer = format!("/{FOUND}/beside/{position}{}", problem.pointer);
+                problem
+            })?;
+            company.push(Arc::new(other.program().clone()));
+        }
+        Ok(Circumstances {
+            time_of_day_s: self.time_of_day_s,
+            company,
+            runs: self.runs,
+        })
     }
 }
 

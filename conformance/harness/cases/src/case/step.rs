@@ -81,7 +81,7 @@ pub struct CallStep {
 
 impl CallStep {
     /// Whether its `expect` asks for an error.
-    pub(crate) fn expects_error(&self) -> bool {
+    pub fn expects_error(&self) -> bool {
         self.expect.as_ref().is_some_and(Expectation::wants_error)
     }
 

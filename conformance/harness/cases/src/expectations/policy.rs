@@ -13,8 +13,6 @@
 //! error before then may come and go.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::sync::Arc;
 
 use super::changes::Change;
 use super::ran::Age;
@@ -25,26 +23,6 @@ use crate::corpus::Corpus;
 use crate::finding::{Finding, Tier};
 use crate::stored::expectations::migrate;
 use crate::verdict::{CaseResult, Verdict, counting_only};
-
-/// Once this many unexpected verdicts were confirmed by a rerun, the run has failed anyway and no further case is rerun.
-const CONFIRMATIONS_MAX: usize = 10;
-
-/// Decides which cases run a second time.
-#[derive(Clone)]
-pub struct RerunPolicy {
-    /// Returns true for a result that needs no rerun.
-    pub expects: Arc<dyn Fn(&CaseResult) -> bool + Send + Sync>,
-    /// The number of confirmed failures (verdicts that were unexpected twice) after which reruns stop, because the run has failed
-    /// anyway.
-    pub proofs: usize,
-}
-
-impl fmt::Debug for RerunPolicy {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut debug = formatter.debug_struct("RerunPolicy");
-        debug.field("proofs", &self.proofs).finish_non_exhaustive()
-    }
-}
 
 /// Decides whether the result of a case is expected.
 #[derive(Clone, Debug)]
@@ -79,28 +57,11 @@ impl Policy {
         }
     }
 
-    /// Decides which cases run a second time to confirm an unexpected verdict. `confirm_all` lifts the limit on such reruns,
-    /// for a run whose verdicts will be written to the expectation file.
-    pub fn into_rerun_policy(self, confirm_all: bool) -> RerunPolicy {
-        RerunPolicy {
-            expects: Arc::new(move |run| self.needs_no_rerun(run)),
-            proofs: if confirm_all {
-                usize::MAX
-            } else {
-                CONFIRMATIONS_MAX
-            },
-        }
-    }
-
-    fn needs_no_rerun(&self, run: &CaseResult) -> bool {
-        match self.standing_even_if_new(run) {
-            Standing::Expected => true,
-            // Wrong data is a failure even if a second run would pass.
-            _ if self.has_unexpected_data_loss(run) => true,
-            // A failure on weak evidence is rerun only if it is a server error, which may be transient.
-            Standing::Weak => !run.is_server_error(),
-            Standing::Unexpected | Standing::Unsettled => false,
-        }
+    /// Whether a second run could add nothing to a result: it is expected, weak, or shows wrong data.
+    pub fn needs_no_rerun(&self, run: &CaseResult) -> bool {
+        let standing = self.standing_even_if_new(run);
+        matches!(standing, Standing::Expected | Standing::Weak)
+            || self.has_unexpected_data_loss(run)
     }
 
     /// Whether a case has lost data in a way that the expectation file does not list.
@@ -233,8 +194,8 @@ mod tests {
             expectations,
             ..Rules::default()
         };
-        let policy = Policy::new(corpus, &rules, Tier::Wording).into_rerun_policy(false);
-        !(policy.expects)(&run.into())
+        let policy = Policy::new(corpus, &rules, Tier::Wording);
+        !policy.needs_no_rerun(&run.into())
     }
 
     #[test]

@@ -1,6 +1,5 @@
 //! How a verdict compares with the expected one.
 
-use lookback_gate::confirmation::Difference;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -47,11 +46,7 @@ impl Rules {
         let file = self.expectations.as_ref();
         let recorded_verdict = file.and_then(|file| file.recorded_verdict(&run.id));
         // Weak evidence is a reason not to demand a behaviour, but none to overlook that it has changed.
-        let difference = Difference {
-            has_evidence: !is_weak || recorded_verdict.is_some(),
-            ..Difference::default()
-        };
-        let is_weak = !difference.rule(self.strict).is_failure();
+        let is_weak = is_weak && recorded_verdict.is_none() && !self.strict;
         if let Some((standing, _)) = self.compare_failure(run, tier) {
             return match standing {
                 Standing::Unexpected if is_weak => Standing::Weak,

@@ -11,7 +11,6 @@ use lookback_client::{Description, Identities};
 use lookback_command::CommandError;
 
 use super::analysis::{self, CaseAnalysis};
-use crate::aws::guard::unfinished_result;
 use crate::case::Case;
 use crate::pattern::difference::shortened;
 use crate::recording::JournalWriter;
@@ -97,7 +96,7 @@ impl Recording {
             }
             let case = carried.get(&entry.case).unwrap_or(*case);
             let is_recorded = run.is_ok();
-            let run = run.unwrap_or_else(|why| unfinished_result(case).not_judged(why));
+            let run = run.unwrap_or_else(|why| CaseResult::unfinished(&case.id).not_judged(why));
             match not_replayed.contains(&entry.case) || case.is_placeholder() {
                 true => analyses.remove(&entry.case),
                 false => {
@@ -111,9 +110,13 @@ impl Recording {
             results.insert(entry.case, (run, entry.verdict, is_recorded));
         }
         for case in cases {
-            results
-                .entry(case.id.clone())
-                .or_insert_with(|| (unfinished_result(case), Verdict::Indeterminate, false));
+            results.entry(case.id.clone()).or_insert_with(|| {
+                (
+                    CaseResult::unfinished(&case.id),
+                    Verdict::Indeterminate,
+                    false,
+                )
+            });
         }
         let changed: Vec<String> = results
             .values()

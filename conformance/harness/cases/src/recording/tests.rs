@@ -9,7 +9,7 @@ use super::*;
 use crate::case::{Case, load};
 use crate::journal::Fact;
 use crate::recording::redact::Redactor;
-use crate::run::{Options, Shared, Verdict, judge_many};
+use crate::run::{Options, Seat, Shared, Slot, Verdict, judge_in};
 
 const CASE: &str = r#"{"title": "t", "clauses": ["ITEM-001"], "tables": {"t": {"items": [{"pk": {"S": "a"}, "v": {"S": "right"}}]}},
     "steps": [{"wait_s": 5}, {"call": "GetItem", "in": {"TableName": "${t}", "Key": {"pk": {"S": "a"}}, "ConsistentRead": true},
@@ -35,9 +35,13 @@ async fn record_as(text: &str, caller: &str) -> String {
     let recorder =
         Recorder::create(file.path(), model.as_ref(), &[&case], &options, &[], caller).unwrap();
     options.shared = Arc::new(Shared::default().with_recorder(Some(recorder)));
-    judge_many(|| model.clone(), &[&case], 1, &options, |_| {})
-        .await
-        .unwrap();
+    let seat = Seat {
+        target: &*model,
+        instance: None,
+        slot: &Slot::default(),
+    };
+    let (result, recording) = judge_in(seat, &case, 0, &options).await;
+    recording.append(&result.unwrap(), false).await;
     std::fs::read_to_string(file.path()).unwrap()
 }
 

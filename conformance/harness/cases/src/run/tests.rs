@@ -9,7 +9,7 @@ use futures::future::{BoxFuture, ready};
 use lookback_client::{Description, Identities, Need, RawAnswer, Request, Target, Unreachable};
 use serde_json::{Value, json};
 
-use super::{CaseResult, Options, TargetLost, Verdict, judge_case, judge_many};
+use super::{CaseResult, Options, TargetLost, Verdict, judge_case};
 use crate::case::{Case, load};
 use crate::stored::{CaseRun, converted};
 
@@ -141,6 +141,10 @@ async fn run_with(target: &dyn Target, case: &Case, options: &Options) -> CaseRu
 }
 
 async fn run_all(target: Arc<dyn Target>, cases: &[&Case], options: &Options) -> Vec<CaseRun> {
-    let runs = judge_many(|| target.clone(), cases, 1, options, |_| {});
-    converted(&runs.await.unwrap())
+    let mut runs = Vec::new();
+    for (number, case) in cases.iter().enumerate() {
+        runs.push(judge_case(&*target, case, number, options).await.unwrap());
+    }
+    runs.sort_by(|one, other| one.id.cmp(&other.id));
+    converted(&runs)
 }

@@ -16,7 +16,7 @@ pub const NOT_SHOWN: &str = "not shown: ";
 pub(crate) const CONTINUED_LATE: &str = "continued too late";
 
 /// The start of a reason when no process of the service could be had for a case.
-pub(crate) const NOT_RUN: &str = "it was not run";
+pub const NOT_RUN: &str = "it was not run";
 
 /// The start of a reason when a transient status ended before the request that tests it got its response.
 pub(crate) const STATUS_MISSED: &str = "not shown: the status ended too soon: ";

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_client::{Answer, Request};
-use lookback_gate::confirmation::Repetition;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -189,6 +188,15 @@ pub enum NotCompared {
     NoClock,
 }
 
+/// What is known about a jump of the clock that may have failed a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ClockDoubt {
+    /// No run can tell whether it has.
+    Open,
+    /// It has, because the service is right when its clock is moved with care.
+    IsCause,
+}
+
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trail {
     pub checks: BTreeMap<CheckId, Check>,
@@ -213,7 +221,13 @@ pub struct Trail {
     /// The failure that the case has if it is to blame for an outage of its service.
     pub outage: Option<Findings>,
     /// If a jump of the clock may have failed a first run: what follows for the findings that this one does not have.
-    pub clock_doubt: Option<Repetition>,
+    pub clock_doubt: Option<ClockDoubt>,
+    /// Whether its service had stopped working, so that it has no verdict.
+    pub met_broken_service: bool,
+    /// Whether further runs have shown that it differs from its known loss only by chance.
+    pub loss_varies: bool,
+    /// When it began on a movable clock, in seconds after midnight (UTC).
+    pub time_of_day_s: Option<u32>,
 }
 
 impl Trail {

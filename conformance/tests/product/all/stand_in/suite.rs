@@ -7,10 +7,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures::StreamExt;
 use lookback_cases::recording::{Recorder, Recording};
-use lookback_cases::run::{Options, Shared, Verdict, judge_many};
+use lookback_cases::run::{Options, Shared, Verdict};
 use lookback_check::cli::CheckArgs;
 use lookback_client::clock::{self, MovableClock};
 use lookback_client::{Need, RateLimitedTarget, Target, Unreachable};
+use lookback_engine::judge_many;
 use lookback_reference::{Choices, Settings, Throttling};
 
 use crate::all::stand_in::command::{CommandOutput, isolated_lookback, table_name_with_age};
@@ -303,7 +304,8 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
                 Recorder::create(file.path(), target.as_ref(), case, &options, &[], "").unwrap();
             options.shared = Arc::new(Shared::default().with_recorder(Some(recorder)));
             options.wait_s_max = f64::INFINITY;
-            let run = judge_many(|| target.clone(), case, 1, &options, |_| {})
+            let shared_target = target.clone();
+            let run = judge_many(move || shared_target.clone(), case, 1, &options, |_| {})
                 .await
                 .unwrap()
                 .remove(0);

@@ -1,35 +1,52 @@
-//! Calls the runner with a progress display and signal handling.
+//! Hands the cases to the engine, with a progress display and signal handling.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use lookback_cases::aws::guard::{RunEnd, run_through};
 use lookback_cases::case::Case;
-use lookback_cases::run::{CaseResult, Options, PathQuestion, judge_many, run_on_instances};
-use lookback_client::Target;
+use lookback_cases::run::{CaseResult, Options, TargetLost};
+use lookback_client::{RateLimitedTarget, Target};
 use lookback_command::{CommandError, INTERRUPTED, Signals};
+use lookback_engine::pool::{Pool, TargetFactory};
+use lookback_engine::{Engine, RerunPolicy};
 use lookback_launch::no_tables::TableWatch;
 use lookback_service::owned::{Completion, supervise};
 use lookback_service::setup::TargetSetup;
 
-use crate::check::judge_on_two_servers;
+use crate::check::{Catalogue, Sparing, judge_on_two_servers};
 use crate::cli::args::CheckArgs;
 use crate::cli::progress::Progress;
 
-/// Who follows the results as they come.
+/// Who follows the results as they come, and what is run again or left out because of them.
 pub struct Watch<'a> {
     pub progress: Progress,
-    /// Spares the cases that cannot change its answer.
-    pub question: Option<&'a dyn PathQuestion>,
+    pub reruns: RerunPolicy,
+    pub sparing: Sparing<'a>,
 }
 
 impl Watch<'_> {
+    /// Every case runs, and runs again only if its process or the clock may be at fault. Any other second run would hide from a
+    /// comparison what strikes by chance.
     pub fn of(progress: Progress) -> Self {
+        let reruns = RerunPolicy {
+            doubts_clock: true,
+            isolates_crashes: true,
+            ..RerunPolicy::default()
+        };
         Self {
             progress,
-            question: None,
+            reruns,
+            sparing: Sparing::default(),
         }
     }
+}
+
+enum RunEnd {
+    Whole,
+    Interrupted,
+    /// The target has become unreachable, for this reason.
+    Lost(String),
 }
 
 /// Runs the cases and cleans up. After a signal the cases stop; a second signal ends the process.
@@ -38,7 +55,7 @@ pub async fn run_cases(
     setup: &TargetSetup,
     cases: &[&Case],
     options: &Options,
-    watch: Watch<'_>,
+    mut watch: Watch<'_>,
     (signals, supervisor_signals): (Signals, Signals),
 ) -> Result<(Vec<CaseResult>, Completion), CommandError> {
     let owned = setup.own(&args.aws, &args.at, &options.prefix);
@@ -46,13 +63,26 @@ pub async fn run_cases(
     let guarded = owned
         .as_ref()
         .map(|it| it.target.clone() as Arc<dyn Target>);
-    let work = run_until_signal(args, setup, guarded, cases, options, watch, signals);
-    let (result, mut completion) =
-        supervise(&Vec::from_iter(&owned), supervisor_signals, work).await;
-    let Some((mut runs, run_end)) = result else {
+    let run = Run {
+        args,
+        setup,
+        cases,
+        options,
+    };
+    let work = async {
+        let ended = match &setup.aws {
+            Some(aws) => run.on_aws(aws, guarded, &mut watch, signals).await,
+            None => run.until_signal(guarded, &mut watch, signals).await,
+        };
+        watch.progress.finish();
+        ended
+    };
+    let (ended, mut completion) =
+        supervise(&Vec::from_iter(&owned), supervisor_signals, Box::pin(work)).await;
+    let Some((mut runs, run_end)) = ended else {
         std::process::exit(INTERRUPTED.into());
     };
-    completion.interrupted |= run_end == RunEnd::Interrupted;
+    completion.interrupted |= matches!(run_end, RunEnd::Interrupted);
     if owned.is_some() && completion.is_known_clean {
         // The final clean-up has deleted what individual cases could not.
         runs.iter_mut().for_each(|run| run.leftovers.clear());
@@ -64,96 +94,137 @@ pub async fn run_cases(
     }
 }
 
-/// Runs the cases, through `guarded` if that is given.
-async fn run_until_signal(
+/// The processes of a service, of which `case_count` cases may each get one. Requests go through `guarded` if that is given.
+pub fn pool(
     args: &CheckArgs,
     setup: &TargetSetup,
     guarded: Option<Arc<dyn Target>>,
-    cases: &[&Case],
-    options: &Options,
-    Watch {
-        mut progress,
-        question,
-    }: Watch<'_>,
-    mut signals: Signals,
-) -> (Vec<CaseResult>, RunEnd) {
-    let target = || guarded.clone().unwrap_or_else(|| setup.target());
-    // All cases on one process share its movable clock, so concurrent ones would advance it under each other.
-    let jobs = if setup.description.movable_clock && setup.started.is_none() {
-        1
-    } else {
-        args.job_count(setup.description.movable_clock)
-    };
-    let on_case_done = |run: &CaseResult| progress.record_finished_case(run);
-    if let Some(aws) = &setup.aws {
-        let (runs, mut run_end) = run_through(
-            target(),
-            aws,
-            cases,
-            jobs,
-            options,
-            &mut signals,
-            on_case_done,
-        )
-        .await;
-        progress.finish();
-        if let RunEnd::Lost(why) = &mut run_end {
-            *why += "; check whether the service can be reached";
-        }
-        return (runs, run_end);
+    case_count: usize,
+) -> Pool {
+    let jobs = args.job_count(setup.description.movable_clock);
+    if let Some((launcher, first)) = setup.started.clone() {
+        return Pool::started(launcher, first, jobs, jobs.min(case_count));
     }
-    // The state that all cases share, which includes the interrupt flag.
-    let shared = options.shared.clone();
-    let interrupt = tokio::spawn(async move {
-        signals.next().await;
-        shared.interrupted.store(true, Ordering::Relaxed);
-    });
-    let runs = if let Some((launcher, first)) = &setup.started {
-        run_on_instances(
-            launcher,
-            first.clone(),
-            cases,
-            question,
-            jobs,
-            options,
-            on_case_done,
-        )
-        .await
-    } else if setup.embedded_server.is_some() && cases.len() > 1 {
-        // The target is the embedded reference server, so start a second one and split the cases between the two.
-        judge_on_two_servers(
-            target(),
-            args.model_settings(),
-            cases,
-            options,
-            on_case_done,
-        )
-        .await
-    } else if let Some(guarded) = &guarded {
-        let watch = Arc::new(TableWatch::new(guarded.clone(), &options.prefix));
-        tokio::select! {
-            biased;
-            problem = watch.problem() => {
-                progress.finish();
-                interrupt.abort();
-                return (Vec::new(), RunEnd::Lost(problem));
-            }
-            runs = judge_many(|| watch.clone() as Arc<dyn Target>, cases, jobs, options, on_case_done) => runs,
-        }
-    } else {
-        judge_many(target, cases, jobs, options, on_case_done).await
+    let factory: TargetFactory = match guarded {
+        Some(guarded) => Arc::new(move || guarded.clone()),
+        None => setup.factory.clone(),
     };
-    progress.finish();
-    interrupt.abort();
-    match runs {
-        Err(error) if setup.started.is_some() => (Vec::new(), RunEnd::Lost(error.to_string())),
-        Err(error) => (
-            Vec::new(),
-            RunEnd::Lost(format!("{error}; check that the service still runs")),
-        ),
-        Ok(runs) if options.shared.interrupted.load(Ordering::Relaxed) => {
-            (runs, RunEnd::Interrupted)
+    Pool::of_target(factory, jobs)
+}
+
+struct Run<'a> {
+    args: &'a CheckArgs,
+    setup: &'a TargetSetup,
+    cases: &'a [&'a Case],
+    options: &'a Options,
+}
+
+impl Run<'_> {
+    fn pool(&self, guarded: Option<Arc<dyn Target>>) -> Arc<Pool> {
+        Arc::new(pool(self.args, self.setup, guarded, self.cases.len()))
+    }
+
+    /// Abandons the running cases at a signal, or when the credentials expire, and keeps the results so far.
+    async fn on_aws(
+        &self,
+        aws: &RateLimitedTarget,
+        guarded: Option<Arc<dyn Target>>,
+        watch: &mut Watch<'_>,
+        mut signals: Signals,
+    ) -> (Vec<CaseResult>, RunEnd) {
+        let engine = Engine::new(
+            self.pool(guarded),
+            self.options.clone(),
+            watch.reruns.clone(),
+        );
+        let mut so_far = Vec::new();
+        let on_result = |result: &CaseResult| {
+            watch.progress.record_finished_case(result);
+            so_far.push(result.clone());
+        };
+        let lost =
+            |why: &str| RunEnd::Lost(format!("{why}; check whether the service can be reached"));
+        let run_end = tokio::select! {
+            biased;
+            why = aws.until_expired() => lost(why),
+            results = engine.results(self.cases, on_result) => match results {
+                Ok(results) => return (results, RunEnd::Whole),
+                Err(error) => lost(&error.to_string()),
+            },
+            () = signals.next() => RunEnd::Interrupted,
+        };
+        let ended = BTreeSet::from_iter(so_far.iter().map(|it| it.id.clone()));
+        let unfinished = self.cases.iter().filter(|case| !ended.contains(&case.id));
+        so_far.extend(unfinished.map(|case| CaseResult::unfinished(&case.id)));
+        so_far.sort_by(|one, other| one.id.cmp(&other.id));
+        (so_far, run_end)
+    }
+
+    /// After a signal, the cases stop at their next step.
+    async fn until_signal(
+        &self,
+        guarded: Option<Arc<dyn Target>>,
+        watch: &mut Watch<'_>,
+        mut signals: Signals,
+    ) -> (Vec<CaseResult>, RunEnd) {
+        let shared = self.options.shared.clone();
+        let interrupt = tokio::spawn(async move {
+            signals.next().await;
+            shared.interrupted.store(true, Ordering::Relaxed);
+        });
+        let lost = |error: TargetLost| format!("{error}; check that the service still runs");
+        let results = match guarded {
+            Some(guarded) => {
+                let tables = Arc::new(TableWatch::new(guarded, &self.options.prefix));
+                tokio::select! {
+                    biased;
+                    problem = tables.problem() => Err(problem),
+                    results = self.results(Some(tables.clone()), watch) => results.map_err(lost),
+                }
+            }
+            None => self.results(None, watch).await.map_err(lost),
+        };
+        interrupt.abort();
+        match results {
+            Err(why) => (Vec::new(), RunEnd::Lost(why)),
+            Ok(results) if self.options.is_interrupted() => (results, RunEnd::Interrupted),
+            Ok(results) => (results, RunEnd::Whole),
         }
-        Ok(runs) => (runs, RunEnd::Whole),
+    }
+
+    async fn results(
+        &self,
+        guarded: Option<Arc<dyn Target>>,
+        watch: &mut Watch<'_>,
+    ) -> Result<Vec<CaseResult>, TargetLost> {
+        let Self {
+            args,
+            setup,
+            cases,
+            options,
+        } = *self;
+        let on_result = |result: &CaseResult| watch.progress.record_finished_case(result);
+        if setup.embedded_server.is_some() && cases.len() > 1 {
+            let model = args.model_settings();
+            return judge_on_two_servers(
+                setup.target(),
+                model,
+                cases,
+                options,
+                &watch.reruns,
+                on_result,
+            )
+            .await;
+        }
+        let pool = self.pool(guarded);
+        let engine = Engine::new(pool.clone(), options.clone(), watch.reruns.clone());
+        if !pool.is_started() {
+            return engine.results(cases, on_result).await;
+        }
+        let results = engine
+            .results(&Catalogue::new(cases, &watch.sparing, &pool), on_result)
+            .await;
+        setup.look_for_crashes().await;
+        results
     }
 }

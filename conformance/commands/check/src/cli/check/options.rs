@@ -9,7 +9,7 @@ use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::expectations::Policy;
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::resume::{ResumeStore, TargetIdentity};
-use lookback_cases::run::{Options, RerunPolicy, Shared, UnsupportedCapabilities};
+use lookback_cases::run::{Options, Shared, UnsupportedCapabilities};
 use lookback_client::Need;
 use lookback_command::{CommandError, counted};
 use lookback_reference::{Settings, Throttling};
@@ -225,17 +225,16 @@ impl CheckArgs {
         Policy::new(corpus, &rules, self.tier())
     }
 
-    pub(super) fn run_options(&self, policy: Policy, store: Option<Arc<ResumeStore>>) -> Options {
+    pub(super) fn run_options(&self, store: Option<Arc<ResumeStore>>) -> Options {
         let wait_s_max = self.wait_s_max();
         Options {
             wait_s_max,
             poll_s_max: self.poll_s_max(),
-            expecting: Some(policy.into_rerun_policy(self.update_expectations)),
             ..store.map_or_else(Options::new, |store| Options::resumable(store, wait_s_max))
         }
     }
 
-    /// For runs that are compared with each other. A second run that replaces the first would hide what strikes by chance.
+    /// For a further run beside that of `--resume` or `--record`, or in place of it, with a state of its own.
     pub(super) fn options_without_reruns(
         &self,
         corpus: &Corpus,
@@ -255,10 +254,6 @@ impl CheckArgs {
                 skips_real_timers: self.is_smoke(),
                 ..Default::default()
             },
-            expecting: Some(RerunPolicy {
-                expects: Arc::new(|_| true),
-                proofs: usize::MAX,
-            }),
             ..Options::new()
         })
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use lookback_cases::case::Case;
@@ -13,13 +13,12 @@ use lookback_cases::run::{CaseResult, Options, judge_program};
 use lookback_cases::words;
 use lookback_client::Target;
 use lookback_command::{Bar, CommandError, INTERRUPTED, counted, listen, print, print_diagnostic};
-use lookback_launch::started::{Instance, Launcher};
+use lookback_engine::pool::Pool;
 use lookback_reproduce::files::{self, Folder};
 use lookback_reproduce::{Defect, Failure, Limits, NotReproduced, Reproduction, reproduce};
 use lookback_service::owned::supervise;
 use lookback_service::setup::TargetSetup;
 use serde_json::Value;
-use tokio::sync::Mutex;
 
 use super::Check;
 use crate::cli::args::CheckArgs;
@@ -45,41 +44,19 @@ struct WrittenTest<'r> {
 struct CandidateRunner<'a> {
     setup: &'a TargetSetup,
     options: &'a Options,
-    /// The guarded target of a service that outlives the run.
-    guarded: Option<Arc<dyn Target>>,
-    /// The number of the last case, and the process of a started service.
-    state: Mutex<(usize, Option<Arc<Instance>>)>,
+    pool: Pool,
+    last_number: AtomicUsize,
 }
 
 impl CandidateRunner<'_> {
-    async fn run(&self, program: Program) -> Option<CaseResult> {
-        let (number, target) = {
-            let (number, instance) = &mut *self.state.lock().await;
-            *number += 1;
-            let target = match &self.setup.started {
-                Some((launcher, _)) => usable(launcher, instance).await?,
-                None => self.guarded.clone().unwrap_or_else(|| self.setup.target()),
-            };
-            (*number, target)
-        };
-        Box::pin(judge_program(&*target, &program, number, self.options))
-            .await
-            .ok()
+    /// Runs a candidate at the time of day at which its case has failed.
+    async fn run(&self, program: Program, time_of_day_s: Option<u32>) -> Option<CaseResult> {
+        let lease = self.pool.lease().await.ok()?;
+        lease.wait_until(time_of_day_s).await;
+        let number = self.last_number.fetch_add(1, Ordering::Relaxed) + 1;
+        let result = judge_program(lease.seat().target, &program, number, self.options);
+        Box::pin(result).await.ok()
     }
-}
-
-/// A process that no other case has used, so that a test fails by its own calls.
-async fn usable(
-    launcher: &Launcher,
-    instance: &mut Option<Arc<Instance>>,
-) -> Option<Arc<dyn Target>> {
-    if let Some(spent) = instance.take_if(|it| it.has_ended() || it.is_too_far_ahead()) {
-        spent.stop().await;
-    }
-    if instance.is_none() {
-        *instance = Some(Box::pin(launcher.start()).await.ok()?);
-    }
-    Some(instance.clone()?)
 }
 
 /// The command that writes the test of the most important failure.
@@ -164,9 +141,6 @@ impl Check<'_> {
             print("--pytest: no case has failed, so no test was written\n");
             return Ok(status);
         }
-        if let Some((_, first)) = &setup.started {
-            first.stop().await;
-        }
         let options = &self.args.options_without_reruns(self.corpus, setup)?;
         let owned = setup
             .own(&self.args.aws, &self.args.at, &options.prefix)
@@ -174,11 +148,14 @@ impl Check<'_> {
         let guarded = owned
             .as_ref()
             .map(|it| it.target.clone() as Arc<dyn Target>);
+        let pool = super::execute::pool(self.args, setup, guarded, 1);
+        // A test has to fail by its own calls, so no other case may have used the process.
+        pool.stop_available().await;
         let service = CandidateRunner {
             setup,
             options,
-            guarded,
-            state: Mutex::default(),
+            pool,
+            last_number: AtomicUsize::new(0),
         };
         let (mut signals, shared) = (listen()?, options.shared.clone());
         let interrupt = tokio::spawn(async move {
@@ -246,7 +223,7 @@ impl Check<'_> {
             while let Some((source, failure, is_other)) = open.pop_front() {
                 let started = Instant::now();
                 let text = match Box::pin(reproduce(&source, &failure, limits, |it| {
-                    service.run(it)
+                    service.run(it, judged.result.trail.time_of_day_s)
                 }))
                 .await
                 {

@@ -10,7 +10,6 @@ use lookback_cases::finding::Tier;
 use lookback_command::{Shard, quote};
 
 use super::{ExploreArgs, MODEL};
-use crate::run::recovery::restarts;
 
 /// Whether a command line repeats `--persistent` and `--clean-stops`, which let Lookback restart the service.
 #[derive(Clone, Copy, PartialEq)]
@@ -137,7 +136,7 @@ fn restart_flags_for_case(path: &Path) -> RestartFlags {
     };
     // The id and the file name would only show in an error message.
     match load::parse("saved/case", "", &text) {
-        Ok(case) if !restarts(case.program()) => RestartFlags::Omit,
+        Ok(case) if !case.has_restarts() => RestartFlags::Omit,
         _ => RestartFlags::Repeat,
     }
 }

@@ -277,7 +277,6 @@ impl ExploreArgs {
             has_small_data: self.small_data,
             faults: self.faults_to_inject(),
             is_billed: self.aws.aws,
-            // If set, a new finding counts only after its case has run a second time.
             confirms: self.is_compared_with_model_only() && !self.aws.aws,
             ..defaults
         };

@@ -65,8 +65,6 @@ pub struct CampaignResult {
     pub interrupted: bool,
     /// Set if the run ended early, and without a verdict, because a wait timed out. It says what the run was waiting for.
     pub timed_out: Option<String>,
-    /// Notes on the differences that were left out of `causes` because a rerun did not reproduce them.
-    pub unconfirmed: BTreeSet<String>,
 }
 
 impl CampaignResult {
@@ -191,11 +189,10 @@ impl Report {
     /// Builds the report from the results of all programs of a run.
     pub fn new(info: RunInfo<'_>, result: CampaignResult) -> Self {
         // A run that timed out has covered little, so report the timeout instead of every gap in coverage.
-        let mut gaps = match result.timed_out {
+        let gaps = match result.timed_out {
             Some(why) => vec![why],
             None => result.coverage.gaps(&result.missing),
         };
-        gaps.extend(result.unconfirmed);
         let mut causes = Vec::new();
         for ((classification, cause), occurrences) in result.causes {
             causes.push(CauseReport {

@@ -11,7 +11,7 @@
 use lookback_cases::finding::{Blamed, Harm, Tier};
 use lookback_cases::run::Verdict;
 use lookback_cases::stored::outline::StepDifference;
-use lookback_gate::confirmation::Ruling;
+use lookback_engine::{Explanation, Ruling};
 use lookback_reproduce::Failure;
 
 use super::Finding;
@@ -43,19 +43,26 @@ impl Execution {
 
     /// Whether the finding's case was rerun and checked on the model, and the [`Ruling`] was that it is no failure.
     fn is_dismissed(&self, finding: &Finding) -> bool {
-        self.rulings
-            .get(&finding.cause)
-            .is_some_and(|ruling| !ruling.is_failure())
+        let explanation = self.explanations.get(&finding.cause);
+        explanation.is_some_and(|it| it.ruling() != Ruling::Stands)
     }
 
-    /// Adds the service's last output to an outage, and marks a finding that did not come again as flaky.
+    /// Adds the service's last output to an outage, and says when a finding that did not come again alone happens.
     fn complete_detail(&self, finding: &mut Finding) {
         if let Some(output) = output_before_outage(finding) {
             finding.detail += &format!("; its last output: {output}");
         }
-        if self.rulings.get(&finding.cause) == Some(&Ruling::FlakyFailure) {
-            finding.is_flaky = true;
-            finding.detail = format!("flaky, since it did not happen again: {}", finding.detail);
+        match self.explanations.get(&finding.cause) {
+            Some(Explanation::Sometimes) => {
+                finding.is_flaky = true;
+                finding.detail =
+                    format!("flaky, since it did not happen again: {}", finding.detail);
+            }
+            Some(Explanation::Beside(company)) => {
+                finding.company.clone_from(company);
+                finding.detail = format!("only beside other programs: {}", finding.detail);
+            }
+            _ => {}
         }
     }
 
@@ -104,14 +111,15 @@ impl Execution {
         self.early_end()
     }
 
-    /// The cause that did not come again, if nothing else makes the program inconclusive.
+    /// The cause that the clock may have had a part in, if nothing else makes the program inconclusive.
     pub(crate) fn only_unconfirmed_cause(&self) -> Option<&String> {
-        let mut open = self.rulings.iter();
-        let is_open =
-            |ruling: &Ruling| matches!(ruling, Ruling::NotJudged | Ruling::FaultOfLookback);
-        let (cause, ruling) = open.find(|it| is_open(it.1))?;
-        let is_alone = !open.any(|it| is_open(it.1)) && self.early_end().is_none();
-        (*ruling == Ruling::NotJudged && is_alone).then_some(cause)
+        let mut open = self
+            .explanations
+            .iter()
+            .filter(|(_, it)| it.ruling() == Ruling::NotJudged);
+        let (cause, explanation) = open.next()?;
+        let is_alone = open.next().is_none() && self.early_end().is_none();
+        (matches!(explanation, Explanation::ClockInDoubt) && is_alone).then_some(cause)
     }
 
     fn early_end(&self) -> Option<(Verdict, &str)> {

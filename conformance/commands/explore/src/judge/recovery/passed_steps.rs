@@ -6,6 +6,8 @@
 
 use std::collections::BTreeSet;
 
+use lookback_engine::Explanation;
+
 use super::Finding;
 use crate::run::recovery::Execution;
 use crate::settings::Gate;
@@ -52,7 +54,7 @@ impl Execution {
                 continue;
             }
             let cause = format!("{}, at a step that used to pass", finding.cause);
-            if self.rulings.get(&cause).is_none_or(|it| it.is_failure()) {
+            if !matches!(self.explanations.get(&cause), Some(Explanation::Sometimes)) {
                 finding.cause = cause;
                 finding.has_spread = true;
             }

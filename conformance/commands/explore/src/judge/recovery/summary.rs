@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use lookback_cases::case::fault::Fault;
 use lookback_cases::finding::{self, RecoveryPath, Tier};
+use lookback_cases::program::Program;
 use lookback_cases::story;
 use lookback_cases::verdict::trail::NotCompared;
 use lookback_gate::evidence::Coverage;
@@ -70,6 +71,9 @@ pub struct Finding {
     /// Whether the failure did not recur when its case was rerun alone.
     #[serde(skip)]
     pub(crate) is_flaky: bool,
+    /// The other programs without which it does not happen.
+    #[serde(skip)]
+    pub(crate) company: Vec<Arc<Program>>,
     /// Set if the finding comes from replaying a saved case.
     #[serde(skip)]
     pub(crate) replayed: Option<SavedFailure>,
@@ -194,6 +198,10 @@ impl Finding {
 
     /// Whether it is the better example of the same finding: it needs a milder fault, or else a shorter program.
     fn is_simpler_than(&self, other: &Self) -> bool {
+        // Only one example of a cause is examined, and the others would pass without the company that they need too.
+        if self.company.is_empty() != other.company.is_empty() {
+            return other.company.is_empty();
+        }
         // One wrong field can show in the responses of several operations, under different causes. Keep the first cause, unless that
         // needed a fault and this one does not.
         if other.is_of_field() && other.cause != self.cause {
@@ -247,6 +255,7 @@ impl Finding {
             heading: None,
             replayed: None,
             is_flaky: false,
+            company: Vec::new(),
             path: None,
             has_wrong_items: false,
             symptom: None,
@@ -329,7 +338,7 @@ pub struct Summary {
     /// The reason for each program or saved case that ended inconclusively, and for each program that also fails on the
     /// reference model.
     pub not_compared: Vec<String>,
-    /// For those reasons that only say that a cause did not come again, that cause.
+    /// For those reasons that only say that the clock may have had a part in a cause, that cause.
     #[serde(skip)]
     pub(crate) unconfirmed: BTreeMap<String, String>,
     /// For each reason, how often the fields of a response could not be compared with the reference model's.
@@ -383,7 +392,7 @@ impl Summary {
         self.findings.sort_by_key(Finding::rank);
     }
 
-    /// Withdraws the doubt about each cause that did not come again in one program, but that another has confirmed.
+    /// Withdraws the doubt about each cause that is not judged in one program, but that another has confirmed.
     pub(crate) fn settle_confirmed_causes(&mut self) {
         let confirmed: BTreeSet<&String> = self.findings.iter().flat_map(Finding::causes).collect();
         self.not_compared.retain(|reason| {

@@ -6,9 +6,8 @@
 //! [`reproduce`] shrinks the case, whether it comes from a recovery program or from an item program. There is one exception: if no case
 //! can assert the difference that an item program has found, the item program itself is shrunk.
 
-use lookback_cases::program::Program;
-use lookback_cases::run::CaseResult;
-use lookback_gate::confirmation::Repetition;
+use lookback_cases::program::{Circumstances, DAY_S, Program};
+use lookback_cases::run::{CaseResult, Verdict};
 use lookback_reproduce::{NotReproduced, Reproduction, reproduce};
 
 use super::selection::UnshrunkFinding;
@@ -16,7 +15,7 @@ use crate::judge::items::Pair;
 use crate::judge::items::results::CauseReport;
 use crate::run::Explorer;
 use crate::run::recovery::model_failure;
-use crate::save::{Claim, Drafts, Entry, Progress};
+use crate::save::{Drafts, Entry, Progress};
 use crate::settings::Plan;
 use crate::shrink::assertion::Gaps;
 use crate::shrink::{Shrunk, shrink, shrink_until};
@@ -128,10 +127,20 @@ impl FindingShrinker<'_> {
     ) -> Option<Shrinking<'a>> {
         let case = entry.case_for_shrinker()?;
         let entry = Box::new(entry);
+        let circumstances = &entry.program.circumstances;
+        // Its candidates would stand in for its company, and so each would need a new process.
+        if !circumstances.company.is_empty() {
+            return Some(Shrinking::Failed {
+                entry,
+                why: NotReproduced::NeedsCompany,
+                still_fails: true,
+            });
+        }
+        let time_of_day_s = circumstances.time_of_day_s;
         let note_progress = |tries, steps| self.progress.note(tries, steps);
         let limits = self.explorer.limits(tries_max, self.stops, &note_progress);
-        let service = |program| self.run(candidate, program);
-        let shrunk = match Box::pin(reproduce(&case, &entry.failure, limits, service)).await {
+        let service = |program| self.run(candidate, at_time_of_day(program, time_of_day_s));
+        let mut shrunk = match Box::pin(reproduce(&case, &entry.failure, limits, service)).await {
             Ok(shrunk) => Box::new(shrunk),
             Err(why) => {
                 let still_fails = self.still_fails(candidate, &entry, &why).await;
@@ -142,14 +151,26 @@ impl FindingShrinker<'_> {
                 });
             }
         };
-        if candidate.is_recovery() && self.is_false_positive(&entry, &shrunk).await {
-            // Shrinking has drifted to something that is no defect. The search has confirmed the whole case, so keep that.
+        let Some(program) = entry
+            .shrunk_program(&shrunk)
+            .filter(|_| candidate.is_recovery())
+        else {
+            return Some(Shrinking::Done { entry, shrunk });
+        };
+        if !Box::pin(
+            self.explorer
+                .holds_by_itself(&program, &shrunk.failure, shrunk.is_flaky),
+        )
+        .await
+        {
+            // Shrinking has drifted to something that is no defect, or that needs what earlier tries have left. The search has confirmed the whole case, so keep that.
             return Some(Shrinking::Failed {
                 entry,
                 why: NotReproduced::ByService,
                 still_fails: true,
             });
         }
+        shrunk.needs_time_of_day = !shrunk.is_flaky && self.passes_at_other_time(program).await;
         Some(Shrinking::Done { entry, shrunk })
     }
 
@@ -182,29 +203,34 @@ impl FindingShrinker<'_> {
         result.is_none_or(|it| it.failure.is_some())
     }
 
-    /// Whether a correct service could also fail the shrunk case. This examines the case as the search examines a new finding. It must not
-    /// fail on the reference model, even with the worst behaviour that the documentation permits, and its failure must not come from a
-    /// jump of the clock that Lookback has made. Returns false if the case cannot be examined.
-    async fn is_false_positive(&self, entry: &Entry, shrunk: &Reproduction) -> bool {
-        let Some(program) = entry.shrunk_program(shrunk) else {
+    /// Whether a case that fails at its own time of day passes half a day later.
+    async fn passes_at_other_time(&self, program: Program) -> bool {
+        let Some(own_s) = program.circumstances.time_of_day_s else {
             return false;
         };
-        let claim = Claim {
-            program: &program,
-            failure: &shrunk.failure,
-            tier: entry.found.tier,
-            omitted_steps: Vec::new(),
-            // The shrinker has just run it. Another run adds something only if Lookback moves the service's clock from outside.
-            may_rerun: self.explorer.instances.has_forced_clock(),
-        };
-        let Ok(examined) = Box::pin(self.explorer.examine(claim)).await else {
+        if !self.explorer.has_movable_clock || (self.stops)() {
             return false;
+        }
+        let has_passed = async |time_s| {
+            let result = self
+                .explorer
+                .run_case(at_time_of_day(program.clone(), Some(time_s)))
+                .await;
+            result.is_some_and(|it| it.verdict == Verdict::Pass)
         };
-        // A single passing rerun does not clear the service: the case may be flaky, and the shrinker has already measured how often
-        // it fails.
-        let difference = examined.difference;
-        let is_strict = false;
-        let has_passed_rerun = difference.repetition == Repetition::Passes;
-        !has_passed_rerun && !difference.rule(is_strict).is_failure()
+        // A failure that comes and goes is not mistaken for one of the hour.
+        let other_s = (own_s + DAY_S / 2) % DAY_S;
+        has_passed(other_s).await && !has_passed(own_s).await && has_passed(other_s).await
+    }
+}
+
+fn at_time_of_day(program: Program, time_of_day_s: Option<u32>) -> Program {
+    let circumstances = Circumstances {
+        time_of_day_s,
+        ..Circumstances::default()
+    };
+    Program {
+        circumstances,
+        ..program
     }
 }

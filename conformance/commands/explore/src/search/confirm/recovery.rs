@@ -1,249 +1,264 @@
-//! Confirms the findings of a recovery program before they are reported or saved. `search::batch` calls this.
+//! Examines the findings of a recovery program before they are reported or saved. `search::batch` calls this.
 //!
 //! Suppose that step 40 of a program has found an item missing from a restore:
 //!
 //! 1. The program is cut after step 40, as it would be saved.
 //! 2. It runs on the reference model. If that fails too, the defect is in Lookback.
-//! 3. It runs on the service again, alone and with the options of `lookback check`, so that the saved case is known to fail there.
-//! 4. [`Difference::rule`] decides from both runs whether it is a failure. That [`Ruling`] holds for the finding's *cause*, the symptom
-//!    by which findings are grouped, so a confirmed cause is not examined again.
+//! 3. The engine runs it on the service again, alone and as `lookback check` would, and gives its [`Explanation`]. That holds for the
+//!    finding's *cause*, the symptom by which findings are grouped, so a cause that always shows is not examined again.
 //!
 //! A listed cause that has spread to a step which used to pass may be the known defect, if that strikes at random. So it has to fail in
 //! each of several runs.
-//!
-//! The second run on the service also rules out a *clock jump*. Lookback may move the clock of a service from outside
-//! (`has_forced_clock`), and a correct service that does not expect this can fail because of it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use lookback_cases::finding::{Harm, Tier};
+use lookback_cases::finding::Harm;
 use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, TargetLost};
+use lookback_cases::run::{CaseResult, Options, TargetLost};
+use lookback_cases::verdict::trail::CheckId;
 use lookback_client::time_limit::GIVEN_UP;
-use lookback_gate::confirmation::{Difference, Repetition, Ruling};
+use lookback_engine::{Explanation, Recheck, Ruling};
 use lookback_reproduce::Failure;
 
 use crate::judge::recovery::Finding;
 use crate::run::Explorer;
-use crate::run::recovery::{Execution, RunOptions, explanation, model_failure};
-use crate::save::{Claim, Entry};
+use crate::run::recovery::{Execution, explanation, model_failure};
+use crate::save::Entry;
 
 /// How many reruns have to confirm that a listed cause has spread.
 const RERUNS_OF_SPREAD_CAUSE: usize = 6;
 
-/// What is known about a failure after its case has run on the model and on the service.
-pub(crate) struct Examined {
-    pub difference: Difference,
-    /// The reason to report if the failure is not confirmed.
-    why_unconfirmed: String,
-    /// Whether the rerun has failed at the very same step, and not only in the same way.
-    has_failed_at_same_step: bool,
-}
+/// An explanation, with the words for a failure that it leaves unjudged.
+type Explained = (Explanation, String);
 
 impl Explorer {
-    /// Examines each cause of the program that would fail the run and is not confirmed yet, and stores its ruling in `execution`. If a
-    /// finding can be neither confirmed nor refuted, or is a defect of Lookback, `execution` is also marked as not judged.
+    /// Examines each cause of the program that would fail the run, and stores its explanation in `execution`. If a finding can be
+    /// neither upheld nor withdrawn, `execution` is also marked as not judged.
     pub(crate) async fn rule_on(&self, execution: &mut Execution) -> Result<(), TargetLost> {
         let gate = &self.settings.gate;
         let mut seen_causes = BTreeSet::new();
         let mut findings = execution.findings(gate);
-        findings.retain(|it| gate.fails(it.tier, &it.cause) && !self.is_confirmed(&it.cause));
+        let is_open = |cause: &str| {
+            matches!(
+                self.explanation_of(cause),
+                None | Some(Explanation::Sometimes)
+            )
+        };
+        findings.retain(|it| gate.fails(it.tier, &it.cause) && is_open(&it.cause));
         // Keep the first finding of each cause.
         findings.retain(|it| seen_causes.insert(it.cause.clone()));
         let spread: Vec<Finding> = findings.extract_if(.., |it| it.has_spread).collect();
         for finding in spread {
-            let ruling = self.rule_on_spread(execution, &finding).await?;
-            execution.rulings.insert(finding.cause, ruling);
+            let explanation = self.examine_spread(execution, &finding).await?;
+            execution.explanations.insert(finding.cause, explanation);
         }
         // The findings are examined at the same time, so that their waits overlap on a real clock.
         let examinations = findings
             .iter()
             .map(|it| self.examine_finding(execution, it));
-        let results = futures::future::try_join_all(examinations).await?;
+        let explained = futures::future::try_join_all(examinations).await?;
 
-        for (finding, examined) in findings.into_iter().zip(results) {
-            let cause = finding.cause;
-            let Examined {
-                difference,
-                why_unconfirmed,
-                ..
-            } = examined;
-            // Strictness matters only for a difference without evidence, and those that are examined here count as having it.
-            let is_strict = false;
-            let ruling = difference.rule(is_strict);
-            match ruling {
-                Ruling::Failure => self.note_confirmed(&cause),
-                Ruling::FaultOfLookback => {
-                    let seed = self.settings.seed;
-                    execution.not_judged.get_or_insert(format!(
-                        "a defect of Lookback; please report it with the seed {seed}. The reference model fails this too: {why_unconfirmed}"
-                    ));
-                }
-                Ruling::NotJudged => {
-                    execution
-                        .not_judged
-                        .get_or_insert(format!("{cause}: {why_unconfirmed}"));
-                }
-                Ruling::FlakyFailure | Ruling::DiffersFromModel | Ruling::Correct => {}
+        for (Finding { cause, .. }, (explanation, why)) in findings.into_iter().zip(explained) {
+            let seed = self.settings.seed;
+            let reason = match explanation {
+                Explanation::FailsOnModel => format!(
+                    "a defect of Lookback; please report it with the seed {seed}. The reference model fails this too: {why}"
+                ),
+                _ => format!("{cause}: {why}"),
+            };
+            match explanation.ruling() {
+                Ruling::Stands => self.note_explanation(&cause, &explanation),
+                Ruling::NotJudged => drop(execution.not_judged.get_or_insert(reason)),
+                Ruling::Withdrawn => {}
             }
-            execution.rulings.insert(cause, ruling);
+            execution.explanations.insert(cause, explanation);
         }
         Ok(())
     }
 
-    /// Whether a listed cause shows a new defect at a step that used to pass. If not, it remains the listed cause.
-    async fn rule_on_spread(
+    fn explanation_of(&self, cause: &str) -> Option<Explanation> {
+        self.explained.lock().ok()?.get(cause).cloned()
+    }
+
+    fn note_explanation(&self, cause: &str, explanation: &Explanation) {
+        if let Ok(mut explained) = self.explained.lock() {
+            explained.insert(cause.to_owned(), explanation.clone());
+        }
+    }
+
+    /// `Always` if a listed cause shows a new defect at a step that used to pass. Otherwise it remains the listed cause.
+    async fn examine_spread(
         &self,
         execution: &Execution,
         finding: &Finding,
-    ) -> Result<Ruling, TargetLost> {
-        let cause = &finding.cause;
-        if self.unsteady.lock().is_ok_and(|it| it.contains(cause)) {
-            return Ok(Ruling::Correct);
-        }
+    ) -> Result<Explanation, TargetLost> {
+        let entry = Entry::of_finding(finding, "");
+        let is_unsteady = self
+            .unsteady
+            .lock()
+            .is_ok_and(|it| it.contains(&finding.cause));
+        let Some(entry) = entry.filter(|_| !is_unsteady && self.may_rerun()) else {
+            return Ok(Explanation::Sometimes);
+        };
+        let step = entry.failure.finding().step.index;
+        let engine = self.engine(self.options_for(execution, finding), self.reruns());
         for _ in 0..RERUNS_OF_SPREAD_CAUSE {
-            let examined = self.examine_finding(execution, finding).await?;
-            if !examined.has_failed_at_same_step {
+            let reruns = engine
+                .results(std::slice::from_ref(&entry.program), |_| {})
+                .await?;
+            let mut failures = reruns
+                .iter()
+                .flat_map(|it| &it.failure)
+                .flat_map(Failure::all_of);
+            if !failures.any(|it| it.finding().step.index == step) {
                 if let Ok(mut unsteady) = self.unsteady.lock() {
-                    unsteady.insert(cause.clone());
+                    unsteady.insert(finding.cause.clone());
                 }
-                return Ok(Ruling::Correct);
+                return Ok(Explanation::Sometimes);
             }
         }
-        self.note_confirmed(cause);
-        Ok(Ruling::Failure)
+        self.note_explanation(&finding.cause, &Explanation::Always);
+        Ok(Explanation::Always)
     }
 
-    fn is_confirmed(&self, cause: &str) -> bool {
-        self.confirmed
-            .lock()
-            .is_ok_and(|causes| causes.contains(cause))
+    /// After the deadline a failure gets no second run, unless a jump of the clock has to be ruled out.
+    fn may_rerun(&self) -> bool {
+        self.settings.confirms && (!self.is_late() || self.instances.has_forced_clock())
     }
 
-    fn note_confirmed(&self, cause: &str) {
-        if let Ok(mut causes) = self.confirmed.lock() {
-            causes.insert(cause.to_owned());
+    /// The options for a run without the writes before `finding` that the service had to reject.
+    fn options_for(&self, execution: &Execution, finding: &Finding) -> Options {
+        Options {
+            omitted: execution.wrong_writes_before(finding),
+            ..self.options(self.settings.wait_s_max)
         }
     }
 
-    /// Makes the case that would be saved for a finding of `execution`, and passes it to [`Self::examine`].
+    /// Examines the case that would be saved for a finding of `execution`.
     async fn examine_finding(
         &self,
         execution: &Execution,
         finding: &Finding,
-    ) -> Result<Examined, TargetLost> {
-        // This entry is not saved, so it cites no command.
-        let command = "";
-        let Some(entry) = Entry::of_finding(finding, command) else {
-            // No valid case can show this finding alone, so there is nothing to rerun. Only try the whole program on the model.
-            return Ok(self.examine_on_model(&execution.case).await);
-        };
-        let wrong_writes = execution.wrong_writes_before(finding);
-        let follows_wrong_write = !wrong_writes.is_empty();
-        // After the deadline, skip the rerun, unless Lookback moves the service's clock from outside: a clock jump must be ruled out.
-        let may_rerun = !self.is_late() || self.instances.has_forced_clock();
-        let claim = Claim {
-            program: &entry.program,
-            failure: &entry.failure,
-            tier: entry.found.tier,
-            omitted_steps: wrong_writes,
-            may_rerun,
-        };
-        let mut examined = Box::pin(self.examine(claim)).await?;
-        // The rerun omitted the wrongly accepted writes. If it passed, they caused this finding, which is then no defect of its own.
-        if follows_wrong_write && examined.difference.repetition == Repetition::Passes {
-            examined.difference.repetition = Repetition::Explained;
+    ) -> Result<Explained, TargetLost> {
+        // This entry is not saved, so it cites no command. There is none if no valid case can show the finding alone.
+        let entry = Entry::of_finding(finding, "");
+        let program = entry.as_ref().map_or(&execution.case, |it| &it.program);
+        if let Some(why) = model_failure(program, self.instances.identities()).await {
+            return Ok((Explanation::FailsOnModel, why));
         }
-        Ok(examined)
-    }
-
-    /// The first half of [`Self::examine`]: runs a program on the model only, so that its repetition stays unknown.
-    async fn examine_on_model(&self, program: &Program) -> Examined {
-        let why_failing = model_failure(program, self.instances.identities()).await;
-        Examined {
-            difference: Difference {
-                passes_on_model: why_failing.is_none(),
-                ..Difference::default()
+        let unknown = (Explanation::Unknown, String::new());
+        let Some(Entry {
+            program, failure, ..
+        }) = entry.as_ref().filter(|_| self.may_rerun())
+        else {
+            return Ok(unknown);
+        };
+        // No company is sought twice for a cause.
+        let company = match self.explanation_of(&finding.cause) {
+            Some(_) => &[][..],
+            None => &execution.company,
+        };
+        let options = self.options_for(execution, finding);
+        // A crash or a failed restart stands whatever has led to it. Only the company that it may need is of interest.
+        if failure.finding().harm().is_some_and(Harm::is_outage) {
+            if company.is_empty() || self.is_late() {
+                return Ok(unknown);
+            }
+            let options = Options {
+                omitted: Vec::new(),
+                ..options
+            };
+            let explained = self.explain(program, failure, company, options).await?;
+            return Ok(if explained.0.ruling() == Ruling::Stands {
+                explained
+            } else {
+                unknown
+            });
+        }
+        if options.omitted.is_empty() {
+            return self.explain(program, failure, company, options).await;
+        }
+        let without_wrong_writes = self.explain(program, failure, &[], options).await?;
+        if !matches!(without_wrong_writes.0, Explanation::Sometimes) {
+            return Ok(without_wrong_writes);
+        }
+        // Those writes are the cause only if the failure comes back with them.
+        let options = self.options(self.settings.wait_s_max);
+        Ok(
+            match self.explain(program, failure, company, options).await? {
+                (Explanation::Always, why) => (Explanation::CausedByWrongWrite, why),
+                explained => explained,
             },
-            why_unconfirmed: why_failing.unwrap_or_default(),
-            has_failed_at_same_step: false,
-        }
+        )
     }
 
-    /// Tests the claim that a program shows a defect: runs it on the model and, if it passes there, on the service again.
-    pub(crate) async fn examine(&self, claim: Claim<'_>) -> Result<Examined, TargetLost> {
-        let mut examined = self.examine_on_model(claim.program).await;
-        // An outage (a crash, or a failed restart) needs no rerun: it is a failure even if a clock jump or an earlier write has led to it.
-        let is_outage = claim.failure.finding().harm().is_some_and(Harm::is_outage);
-        let needs_rerun = examined.difference.passes_on_model && !is_outage;
-        let may_rerun = claim.may_rerun && self.settings.confirms;
-        if !needs_rerun || !may_rerun {
-            return Ok(examined);
-        }
-        examined.difference.has_wrong_items = claim.tier == Tier::Data;
-        let options = RunOptions {
-            omitted: claim.omitted_steps,
-            ..RunOptions::as_in_check(self.settings.wait_s_max)
-        };
-        let programs = std::slice::from_ref(claim.program);
-        let Some(rerun) = self.run_cases_with(programs, options, |_| {}).await?.pop() else {
-            return Ok(examined);
-        };
-        let repetition = repetition_in(&rerun, claim.program, claim.failure);
-        let step = claim.failure.finding().step.index;
-        let mut failures = rerun.failure.iter().flat_map(Failure::all_of);
-        examined.has_failed_at_same_step = failures.any(|it| it.finding().step.index == step);
-        let is_cut_short = self.time_limit().has_given_up() && !rerun.trail.calls.is_complete;
-        let has_shown_nothing = is_cut_short && repetition == Repetition::Unknown;
-        // `Unknown` counts as a failure. That is not safe if Lookback moves the clock, because a clock jump has not been ruled out.
+    async fn explain(
+        &self,
+        program: &Program,
+        failure: &Failure,
+        company: &[Arc<Program>],
+        options: Options,
+    ) -> Result<Explained, TargetLost> {
+        let engine = self.engine(options, self.reruns());
+        let explaining = engine.explain(program, company, |rerun| recheck(rerun, program, failure));
+        let (explained, rerun) = Box::pin(explaining).await?;
+        let has_shown_nothing =
+            matches!(explained, Explanation::Unknown) && self.time_limit().has_given_up();
         if has_shown_nothing && self.instances.has_forced_clock() {
-            examined.difference.repetition = Repetition::ClockInDoubt;
-            // `GIVEN_UP` is the message that the time of `--minutes` ran out.
-            GIVEN_UP.clone_into(&mut examined.why_unconfirmed);
-        } else {
-            examined.difference.repetition = repetition;
-            examined.why_unconfirmed = why_not_repeated(&rerun);
+            return Ok((Explanation::ClockInDoubt, GIVEN_UP.to_owned()));
         }
-        Ok(examined)
+        Ok((explained, explanation(&rerun)))
+    }
+
+    /// Whether a shrunk case still shows a defect by itself: it passes on the model, and fails on a process on which the shrinker
+    /// has left nothing behind, without the help of a jump of the clock. A case that `is_flaky` need not fail each time.
+    pub(crate) async fn holds_by_itself(
+        &self,
+        program: &Program,
+        failure: &Failure,
+        is_flaky: bool,
+    ) -> bool {
+        if model_failure(program, self.instances.identities())
+            .await
+            .is_some()
+        {
+            return false;
+        }
+        if !self.instances.is_started() || !self.may_rerun() || self.instances.is_shared() {
+            return true;
+        }
+        let engine = self.engine(self.options(self.settings.wait_s_max), self.reruns());
+        let Ok(rerun) = engine.run_on_unused_process(program).await else {
+            return true;
+        };
+        let is_outage = failure.finding().harm().is_some_and(Harm::is_outage);
+        match recheck(&rerun, program, failure) {
+            Recheck::Failed => true,
+            _ if rerun.trail.clock_doubt.is_some() => is_outage,
+            Recheck::NotMade => true,
+            Recheck::Passed => is_flaky || is_outage,
+        }
     }
 }
 
-/// What a `rerun` of a program says about its `first_failure`.
-fn repetition_in(rerun: &CaseResult, program: &Program, first_failure: &Failure) -> Repetition {
-    if fails_again(rerun, program, first_failure) {
-        return Repetition::Fails;
-    }
-    // `clock_doubt` is set if the runner suspected that a clock jump had failed the case, and has investigated that itself. It holds the
-    // runner's conclusion, which takes the place of a plain pass.
-    match rerun.trail.clock_doubt {
-        // A run that has not reached its end does not count as a pass.
-        None | Some(Repetition::PassesOnAllClocks) if !rerun.trail.calls.is_complete => {
-            Repetition::Unknown
-        }
-        None => Repetition::Passes,
-        Some(conclusion) => conclusion,
-    }
-}
-
-/// Whether a `rerun` fails at the same step as `first_failure`, or in the same way at any step.
-fn fails_again(rerun: &CaseResult, program: &Program, first_failure: &Failure) -> bool {
-    // A wrong response field is checked by an extra step at the end of its program, so that is the step that should fail.
-    let is_of_field = first_failure.finding().assertion.is_some();
-    let failing_step = if is_of_field {
-        program.steps.len().checked_sub(1)
-    } else {
-        first_failure.finding().step.index
+/// What a `rerun` of a program has made of its `first` failure. The same kind of failure at another step counts too.
+fn recheck(rerun: &CaseResult, program: &Program, first: &Failure) -> Recheck {
+    let finding = first.finding();
+    // A wrong field is checked by a further step at the end of its program.
+    let step = match finding.assertion {
+        Some(_) => program.steps.len().checked_sub(1),
+        None => finding.step.index,
     };
     let mut failures = rerun.failure.iter().flat_map(Failure::all_of);
-    failures.any(|it| it.finding().step.index == failing_step || it.is_like(first_failure))
-}
-
-/// The reason to report if a `rerun` does not confirm a failure. If the runner has traced the failure to the clock, it is the runner's.
-fn why_not_repeated(rerun: &CaseResult) -> String {
-    if rerun.trail.clock_doubt.is_some() && rerun.failure.is_none() {
-        explanation(rerun)
-    } else {
-        "it did not happen again when its case ran alone".to_owned()
+    if failures.any(|it| it.finding().step.index == step || it.is_like(first)) {
+        return Recheck::Failed;
+    }
+    let is_outage = finding.harm().is_some_and(Harm::is_outage);
+    match (&finding.assertion, step) {
+        _ if is_outage && rerun.trail.calls.is_complete => Recheck::Passed,
+        (Some(_), Some(step)) => Recheck::of(&CheckId::of_step(format!("steps/{step}")), rerun),
+        _ => Recheck::of(&CheckId::of(finding), rerun),
     }
 }
 

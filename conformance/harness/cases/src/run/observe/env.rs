@@ -122,9 +122,7 @@ impl<'a> Env<'a> {
 
     /// Lets other cases run once a wait in real time has turned out to be long. This case then finishes without a slot.
     pub fn release_slot_after(&self, wait: &Wait) {
-        // Only a started service gives each case a clock of its own. Elsewhere the next case would move this one's.
-        let shares_clock = self.has_movable_clock() && !self.options.shared.service_ends_with_run;
-        if wait.elapsed() > RELEASE_SLOT_AFTER && !shares_clock {
+        if wait.elapsed() > RELEASE_SLOT_AFTER {
             self.slot.release();
         }
     }

@@ -75,7 +75,7 @@ impl Shared {
         lock(&self.throttled_cases).paced.contains(id)
     }
 
-    pub(crate) fn is_throttled(&self, id: &str) -> bool {
+    pub fn is_throttled(&self, id: &str) -> bool {
         lock(&self.throttled_cases).suspects.contains(id)
     }
 }

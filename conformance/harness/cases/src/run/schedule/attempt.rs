@@ -157,7 +157,7 @@ fn may_be_chance(run: &CaseResult) -> bool {
 }
 
 /// The reason of a case whose wrong items have not come again.
-pub(super) const UNREPEATED: &str =
+pub const UNREPEATED: &str =
     "the defect comes and goes: a second attempt did not return the same wrong items";
 
 /// What a recording keeps of an earlier attempt.

@@ -5,8 +5,7 @@ use std::time::Instant;
 use lookback_client::{Need, Target};
 
 use super::attempt::{self, AttemptPlan};
-use super::health::PROCESS_ENDED;
-use super::outage::{Watch, has_own_restarts};
+use super::outage::{PROCESS_ENDED, Watch};
 use crate::case::{Case, Expectation, Raw};
 use crate::finding::StepId;
 use crate::journal::{Fact, Stop};
@@ -119,7 +118,7 @@ pub async fn run_attempt(
     run.trail.variables = keeps_variables.then(|| session.bindings.values().clone());
     run.trail.was_restarted = env
         .instance
-        .is_some_and(|it| it.was_restarted() || has_own_restarts(env));
+        .is_some_and(|it| it.was_restarted() || program.has_restarts());
     let (mut run, next_plan) = (
         attempt.with_unrepeated(env.journal, run),
         attempt.next_plan.take(),

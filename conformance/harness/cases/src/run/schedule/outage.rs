@@ -1,13 +1,12 @@
 //! Ends a case when its service goes down, and keeps that as a finding.
 //!
 //! A service that does not come back from a restart fails the case at once. A crash may be the work of another case, so it waits
-//! in the trail until the case has [run alone](super::instances). Either fails the run as an incident, whatever becomes of the case.
+//! in the trail until the case has run alone. Either fails the run as an incident, whatever becomes of the case.
 
 use std::time::{Duration, Instant};
 
 use lookback_launch::started::{Instance, Outage, OutageKind};
 
-use super::health::PROCESS_ENDED;
 use crate::finding::{Findings, Got, Harm, StepId};
 use crate::journal::Stop;
 use crate::journal::mismatches::failure_up_to_step;
@@ -15,6 +14,8 @@ use crate::run::CaseResult;
 use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
 
+/// The reason of a case whose service has gone down.
+pub const PROCESS_ENDED: &str = "the service is broken: its process has ended";
 /// How long after a closed connection a crash is put down to it. A server notices one when it writes its response.
 const AFTERMATH: Duration = Duration::from_millis(500);
 
@@ -29,7 +30,7 @@ pub(super) struct Watch<'a> {
 impl<'a> Watch<'a> {
     pub fn begin(env: Env<'a>) -> Self {
         if let Some(instance) = env.instance {
-            instance.set_own_restarts(has_own_restarts(env));
+            instance.set_own_restarts(env.program.has_restarts());
         }
         let instance = env.instance.map(|it| (it, it.outage_count()));
         Self { env, instance }
@@ -96,20 +97,5 @@ impl<'a> Watch<'a> {
         (self.env.journal.current()).attach_events(self.env.program, &mut failure.0);
         let failure = failure_up_to_step(self.env.program, step.index, failure, run);
         run.trail.outage = Some(failure);
-    }
-}
-
-pub(super) fn has_own_restarts(env: Env<'_>) -> bool {
-    env.program.faults().any(|it| it.shutdown().is_some())
-}
-
-/// The result of a case that may have had an outage. A run that `blames_crash` asks for no repetition.
-pub(super) fn conclude(run: CaseResult, blames_crash: bool) -> CaseResult {
-    let Some(failure) = run.trail.outage.clone() else {
-        return run;
-    };
-    match blames_crash || failure.0.iter().all(|it| it.harm() != Some(&Harm::Crash)) {
-        true => run.failed(failure, None),
-        false => run.not_judged(PROCESS_ENDED.to_owned()),
     }
 }

@@ -1,4 +1,4 @@
-//! Scheduling, suspension and reruns of many cases.
+//! Further attempts, suspension, and the slots of many cases.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -7,7 +7,6 @@ use futures::poll;
 use lookback_client::Caller;
 
 use super::*;
-use crate::run::RerunPolicy;
 use crate::run::schedule::slots::Slots;
 use crate::run::steps::suspend::{TableState, table_state};
 
@@ -41,84 +40,6 @@ async fn a_further_attempt_never_hides_wrong_items() {
         let run = run_steps(&scripted, steps).await;
         assert_eq!(run.verdict, verdict, "{run:?}");
     }
-}
-
-/// A target on which a wait ends only when a second case also waits.
-struct Rendezvous {
-    scripted: ScriptedTarget,
-    barrier: tokio::sync::Barrier,
-}
-
-impl lookback_client::wrapper::Wrapper for Rendezvous {
-    fn inner(&self) -> &dyn Target {
-        &self.scripted
-    }
-
-    fn wait(&self, _: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        Box::pin(async {
-            self.barrier.wait().await;
-            Ok(())
-        })
-    }
-}
-
-lookback_client::target_from_wrapper!(Rendezvous);
-
-#[tokio::test(start_paused = true)]
-async fn long_waits_overlap_even_with_a_concurrency_of_one() {
-    let mut scripted = ScriptedTarget::new([ok()]);
-    scripted.description.movable_clock = false;
-    let barrier = tokio::sync::Barrier::new(2);
-    let target: Arc<dyn Target> = Arc::new(Rendezvous { scripted, barrier });
-    let waiting_case = |id: &str| {
-        let mut case = case(
-            "",
-            r#"[{"wait_s": 61, "why": "w"}, {"call": "ListTables"}]"#,
-        );
-        case.id = id.to_owned();
-        case
-    };
-    let (first_case, second_case) = (waiting_case("g/one"), waiting_case("g/other"));
-    // Without a wait limit, each case calls `Target::wait` exactly once, so the two meet at the barrier.
-    let options = Options {
-        wait_s_max: f64::INFINITY,
-        ..Options::new()
-    };
-    let cases = [&first_case, &second_case];
-    let runs = judge_many(|| target.clone(), &cases, 1, &options, |_| {});
-    let runs = tokio::time::timeout(Duration::from_secs(60), runs).await;
-    let runs = runs
-        .expect("the waits of the two cases should overlap")
-        .unwrap();
-    assert!(runs.iter().all(|run| run.verdict == Verdict::Pass));
-}
-
-/// Runs a case whose first response is an unexpected error.
-async fn run_after_unexpected_error(next_answer: ScriptedAnswer) -> CaseResult {
-    let case = case("", LIST_TABLES_STEPS);
-    let scripted: Arc<dyn Target> = Arc::new(ScriptedTarget::new([
-        error(400, "ValidationException"),
-        next_answer,
-    ]));
-    // Rerun every case that does not pass, and stop rerunning after one confirmed failure.
-    let options = Options {
-        expecting: Some(RerunPolicy {
-            expects: Arc::new(|run| run.verdict == Verdict::Pass),
-            proofs: 1,
-        }),
-        ..Options::new()
-    };
-    let runs = judge_many(|| scripted.clone(), &[&case], 1, &options, |_| {}).await;
-    runs.unwrap().remove(0)
-}
-
-#[tokio::test(start_paused = true)]
-async fn an_unexpected_verdict_causes_a_rerun() {
-    let run = run_after_unexpected_error(ok()).await;
-    assert_eq!(run.verdict, Verdict::Pass);
-    assert!(run.reason.unwrap().contains("ValidationException"));
-    let run = run_after_unexpected_error(error(400, "ValidationException")).await;
-    assert_eq!(run.verdict, Verdict::Fail);
 }
 
 #[tokio::test(start_paused = true)]
@@ -198,49 +119,4 @@ async fn a_concurrency_quota_of_aws_never_fails_a_case() {
         let run = judge_case(&scripted, &case("", LIST_TABLES_STEPS), 0, &Options::new()).await;
         assert_eq!(run.unwrap().verdict, verdict);
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn cases_that_may_be_idle_longest_start_first() {
-    let mut scripted = ScriptedTarget::new([ok()]);
-    scripted.description.movable_clock = false;
-    let scripted = Arc::new(scripted);
-    let cases = [
-        LIST_TABLES_STEPS,
-        r#"[{"call": "ListTagsOfResource", "until": {}}]"#,
-        r#"[{"call": "ListImports"}, {"wait_s": 61}]"#,
-        r#"[{"call": "ListBackups", "until": {}}, {"wait_s": 61}]"#,
-    ]
-    .map(|steps| case("", steps));
-    run_all(scripted.clone(), &cases.each_ref(), &Options::new()).await;
-    assert_eq!(
-        scripted.operations(),
-        [
-            "ListBackups",
-            "ListImports",
-            "ListTagsOfResource",
-            "ListTables"
-        ]
-    );
-}
-
-#[tokio::test(start_paused = true)]
-async fn no_case_moves_a_shared_clock_while_another_waits_in_real_time() {
-    let mut scripted = ScriptedTarget::new([ok()]);
-    scripted.description.url = Some("http://127.0.0.1:1".to_owned());
-    let scripted = Arc::new(scripted);
-    let polls = case(
-        "",
-        r#"[{"call": "ListBackups", "until": {"status": 400}, "within_s": 2}]"#,
-    );
-    let mut follows = case("", r#"[{"call": "ListExports"}]"#);
-    follows.id = "g/other".to_owned();
-    let target = || -> Arc<dyn Target> { scripted.clone() };
-    judge_many(target, &[&polls, &follows], 1, &Options::new(), |_| {})
-        .await
-        .unwrap();
-    let mut operations = scripted.operations();
-    operations.retain(|it| it != "ListTables");
-    operations.dedup();
-    assert_eq!(operations, ["ListBackups", "ListExports"]);
 }

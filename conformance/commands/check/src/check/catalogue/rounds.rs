@@ -7,11 +7,12 @@
 
 use std::collections::BTreeMap;
 
+use lookback_engine::may_break_target;
 use tokio::sync::watch;
 
-use crate::case::Case;
-use crate::case::dimension::Dimension;
-use crate::run::CaseResult;
+use lookback_cases::case::Case;
+use lookback_cases::case::dimension::Dimension;
+use lookback_cases::run::CaseResult;
 
 /// The question that a run has to answer for each recovery path: does the right data come back?
 pub trait PathQuestion: Sync {
@@ -57,13 +58,20 @@ type Place = (&'static str, Round);
 pub(super) struct Rounds<'a> {
     /// Without a question, every case runs at once.
     question: Option<&'a dyn PathQuestion>,
+    /// On a real clock, each further round would add a wait of a minute.
+    has_two_rounds: bool,
     tallies: watch::Sender<BTreeMap<Place, Tally>>,
 }
 
 impl<'a> Rounds<'a> {
-    pub fn new(question: Option<&'a dyn PathQuestion>, cases: &[&Case]) -> Self {
+    pub fn new(
+        question: Option<&'a dyn PathQuestion>,
+        cases: &[&Case],
+        has_two_rounds: bool,
+    ) -> Self {
         let rounds = Self {
             question,
+            has_two_rounds,
             tallies: watch::Sender::default(),
         };
         for case in cases {
@@ -73,7 +81,16 @@ impl<'a> Rounds<'a> {
     }
 
     fn place(&self, case: &Case) -> Option<Place> {
-        Some((self.question?.path_of(case)?, Round::of(case)))
+        // Those that may break the service run after all others, so nothing can wait for them.
+        let path = self
+            .question?
+            .path_of(case)
+            .filter(|_| !may_break_target(case))?;
+        let round = match self.has_two_rounds {
+            true => Round::of(case).clamp(Round::ListedItems, Round::GeneratedData),
+            false => Round::of(case),
+        };
+        Some((path, round))
     }
 
     fn update(&self, case: &Case, change: impl FnOnce(&mut Tally)) {
@@ -102,9 +119,9 @@ impl<'a> Rounds<'a> {
         decided.ok().and_then(|it| decision(&it)).unwrap_or(true)
     }
 
-    /// Takes note that a case has run. `final_run` is its result, unless a second run may still replace that.
-    pub fn finish(&self, case: &Case, final_run: Option<&CaseResult>) {
-        let asked = self.question.zip(final_run);
+    /// Takes note that a case has run, or is left out.
+    pub fn finish(&self, case: &Case, result: Option<&CaseResult>) {
+        let asked = self.question.zip(result);
         let is_wrong = asked.is_some_and(|(question, run)| question.shows_wrong_data(case, run));
         self.update(case, |tally| {
             tally.unfinished_count -= 1;
@@ -118,7 +135,7 @@ mod tests {
     use futures::FutureExt as _;
 
     use super::*;
-    use crate::run::Verdict;
+    use lookback_cases::run::Verdict;
 
     struct ByName;
 
@@ -136,7 +153,7 @@ mod tests {
 
     #[test]
     fn a_case_waits_for_earlier_rounds_and_is_left_out_only_after_final_wrong_data() {
-        let corpus = crate::corpus::shared().unwrap();
+        let corpus = lookback_cases::corpus::shared().unwrap();
         let cases @ [listed, other_listed, generated, bulk, other_path] = [
             "backup-create/later-writes-do-not-change-it",
             "backup-create/second-backup-is-full-again",
@@ -147,14 +164,16 @@ mod tests {
         .map(|id| corpus.cases.iter().find(|it| it.id == id).unwrap());
         let run = |verdict| {
             let run = serde_json::json!({ "id": "", "verdict": verdict, "took_s": 0 });
-            CaseResult::from(&serde_json::from_value::<crate::stored::CaseRun>(run).unwrap())
+            CaseResult::from(
+                &serde_json::from_value::<lookback_cases::stored::CaseRun>(run).unwrap(),
+            )
         };
         for (result, is_needed) in [
             (Some(run("fail")), false),
             (Some(run("pass")), true),
             (None, true),
         ] {
-            let rounds = Rounds::new(Some(&ByName), &cases);
+            let rounds = Rounds::new(Some(&ByName), &cases, false);
             let decision = |case| rounds.is_needed(case).now_or_never();
             assert_eq!(decision(generated), None);
             assert_eq!(decision(other_path), Some(true));
@@ -165,7 +184,7 @@ mod tests {
             assert_eq!(decision(generated), Some(is_needed));
             assert_eq!(decision(bulk), (!is_needed).then_some(false));
         }
-        let without_question = Rounds::new(None, &cases);
+        let without_question = Rounds::new(None, &cases, false);
         assert_eq!(without_question.is_needed(bulk).now_or_never(), Some(true));
     }
 }

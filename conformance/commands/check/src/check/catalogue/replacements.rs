@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use tokio::sync::watch;
 
 use super::rounds::Round;
-use crate::case::Case;
-use crate::run::CaseResult;
+use lookback_cases::case::Case;
+use lookback_cases::run::CaseResult;
 
 pub(super) struct Replacements<'a> {
     /// For each case that may be left out, those that replace it together.
@@ -70,7 +70,7 @@ mod tests {
 
     #[test]
     fn a_case_is_left_out_only_once_its_replacement_has_found_every_item_right() {
-        let corpus = crate::corpus::shared().unwrap();
+        let corpus = lookback_cases::corpus::shared().unwrap();
         let cases @ [replacing, replaced] =
             ["data-export/shared-table-many", "data-export/ion-many"]
                 .map(|id| corpus.cases.iter().find(|it| it.id == id).unwrap());
@@ -85,7 +85,9 @@ mod tests {
             assert_eq!(replacements.is_needed(replaced).now_or_never(), None);
             let run = verdict.map(|verdict| {
                 let run = serde_json::json!({ "id": "", "verdict": verdict, "took_s": 0 });
-                CaseResult::from(&serde_json::from_value::<crate::stored::CaseRun>(run).unwrap())
+                CaseResult::from(
+                    &serde_json::from_value::<lookback_cases::stored::CaseRun>(run).unwrap(),
+                )
             });
             replacements.finish(replacing, run.as_ref());
             let decision = replacements.is_needed(replaced).now_or_never();

@@ -6,22 +6,16 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, Once, OnceLock};
 
+use lookback_cases::json::Json;
+use lookback_cases::program::Program;
+use lookback_cases::run::{Answer, CaseResult, Options, PRINTED_LINES_MAX, TargetLost, Verdict};
 use lookback_client::ledger::created_table_pointer;
 use lookback_client::{Request, Target, Unreachable, retry};
 use lookback_launch::started::Instance;
 use serde_json::json;
+use tokio::sync::OnceCell;
 
-use crate::json::Json;
-use crate::program::Program;
-use crate::run::observe::printed::PRINTED_LINES_MAX;
-use crate::run::{CaseResult, Options, TargetLost, Verdict};
-use crate::stored::FORMER_BROKEN_REASON_PREFIX;
-use crate::sync::lock;
-
-/// The start of the reason that is reported for cases that get no verdict because the target is broken.
-const BROKEN_REASON_PREFIX: &str = "the service is broken";
-
-pub(super) const PROCESS_ENDED: &str = "the service is broken: its process has ended";
+use crate::lock;
 
 /// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a resource without
 /// a name.
@@ -34,64 +28,62 @@ pub fn may_break_target(program: &Program) -> bool {
     })
 }
 
-/// Whether a case has no verdict because the target was broken.
-pub fn met_broken_target(run: &CaseResult) -> bool {
-    let is_broken = |why: &String| {
-        why.starts_with(BROKEN_REASON_PREFIX) || why.starts_with(FORMER_BROKEN_REASON_PREFIX)
-    };
-    run.verdict == Verdict::Indeterminate && run.reason.as_ref().is_some_and(is_broken)
-}
-
-fn indeterminate(program: &Program, reason: String) -> CaseResult {
-    CaseResult::new(&program.id, Verdict::Indeterminate, Some(reason))
+fn without_verdict(mut result: CaseResult, why: String) -> CaseResult {
+    result.trail.met_broken_service = true;
+    result.not_judged(why)
 }
 
 /// Tracks whether the target still responds to the `List*` requests that it responded to before the first case.
-#[derive(Default)]
-pub struct Health {
+pub(crate) struct Health {
     /// The listing requests that serve as health checks.
-    probes: Vec<Request>,
+    probes: OnceCell<Vec<Request>>,
     /// The cases that have run since the target was last seen to work.
     suspects: Mutex<Suspects>,
     /// Set once the target is broken: since which case, and the symptom.
     broken: OnceLock<String>,
     /// Set if Lookback has started the target, and replaces it when it breaks.
-    pub instance: Option<Arc<Instance>>,
+    instance: Option<Arc<Instance>>,
 }
 
 #[derive(Default)]
 struct Suspects {
     running: BTreeSet<String>,
     ended: BTreeSet<String>,
-    /// The cases that were not started, because the target was already broken.
-    skipped: BTreeSet<String>,
 }
 
 impl Health {
-    /// Finds the listing operations that succeed, for use as health probes. An in-process target is not monitored, because
-    /// each case has its own.
-    pub async fn of(target: &dyn Target) -> Self {
-        let mut health = Self::default();
-        if target.describe().url.is_none() {
-            return health;
+    pub fn new(instance: Option<Arc<Instance>>) -> Self {
+        Self {
+            probes: OnceCell::new(),
+            suspects: Mutex::default(),
+            broken: OnceLock::new(),
+            instance,
         }
-        for operation in ["ListTables", "ListBackups"] {
-            let request = Request::of(operation, &json!({}));
-            if retry::call(target, &request)
-                .await
-                .is_ok_and(|answer| answer.is_ok())
-            {
-                health.probes.push(request);
-            }
-        }
-        health
     }
 
-    pub async fn of_instance(instance: &Arc<Instance>) -> Self {
-        Self {
-            instance: Some(instance.clone()),
-            ..Self::of(instance.as_ref()).await
-        }
+    /// Before the first case, finds the listing operations that succeed. A target in this process gets no probes, because each
+    /// case has its own.
+    pub async fn choose_probes(&self, target: &dyn Target) {
+        let choose = async || {
+            let mut probes = Vec::new();
+            for operation in ["ListTables", "ListBackups"] {
+                let request = Request::of(operation, &json!({}));
+                let is_remote = target.describe().url.is_some();
+                if is_remote
+                    && retry::call(target, &request)
+                        .await
+                        .is_ok_and(|it| it.is_ok())
+                {
+                    probes.push(request);
+                }
+            }
+            probes
+        };
+        self.probes.get_or_init(choose).await;
+    }
+
+    fn probes(&self) -> &[Request] {
+        self.probes.get().map_or(&[], Vec::as_slice)
     }
 
     /// Whether Lookback has started the target and its process has ended, so that waiting for it is useless.
@@ -109,7 +101,9 @@ impl Health {
             .filter(|_| run.failure.is_some());
         if let Some(operation) = &restart {
             let why = format!("--persistent has restarted the service, first before {operation}");
-            run.reason.get_or_insert(why);
+            if run.reason.is_none() {
+                run.add_note(&why);
+            }
         }
         // On a real clock, cases share the process, and so most of its output is about others.
         let is_own = instance.describe().movable_clock || run.is_server_error();
@@ -124,10 +118,6 @@ impl Health {
         }
     }
 
-    pub fn has_skipped(&self, id: &str) -> bool {
-        lock(&self.suspects).skipped.contains(id)
-    }
-
     /// The loss of an instance becomes the result of its case, and the run continues on another instance.
     pub fn survive(
         &self,
@@ -135,7 +125,11 @@ impl Health {
         run: Result<CaseResult, TargetLost>,
     ) -> Result<CaseResult, TargetLost> {
         match run {
-            Err(TargetLost(why)) if self.instance.is_some() => Ok(indeterminate(program, why)),
+            Err(TargetLost(why)) if self.instance.is_some() => Ok(CaseResult::new(
+                &program.id,
+                Verdict::Indeterminate,
+                Some(why),
+            )),
             run => run,
         }
     }
@@ -144,17 +138,12 @@ impl Health {
         self.broken.get().is_some()
     }
 
-    /// Marks the target as broken for a reason that no probe shows.
-    pub fn condemn(&self, why: &str) {
-        self.broken.get_or_init(|| why.to_owned());
-    }
-
     /// Registers a case that is about to start, or returns its result if the target is broken.
     pub fn register_start(&self, program: &Program) -> Option<CaseResult> {
         lock(&self.suspects).running.insert(program.id.clone());
         let why = self.broken.get()?;
-        lock(&self.suspects).skipped.insert(program.id.clone());
-        Some(indeterminate(program, why.clone()))
+        let unrun = CaseResult::new(&program.id, Verdict::Indeterminate, None);
+        Some(without_verdict(unrun, why.clone()))
     }
 
     /// Checks the target after a case that may have broken it, or may have failed because it was broken.
@@ -177,7 +166,7 @@ impl Health {
             let ended_before_probe = lock(&self.suspects).ended.clone();
             // Usually only the first probe (ListTables) is sent, because ListBackups has a low rate limit.
             let probe_count = if may_be_victim || may_break_target(program) {
-                self.probes.len()
+                self.probes().len()
             } else {
                 1
             };
@@ -202,7 +191,10 @@ impl Health {
             reason @ Some(_) if is_only_suspect && run.verdict == Verdict::Fail => {
                 CaseResult { reason, ..run }
             }
-            Some(why) if is_only_suspect || may_be_victim => run.not_judged(why),
+            // No broken service explains the wrong items that it has returned before.
+            Some(why) if (is_only_suspect || may_be_victim) && !run.has_wrong_items() => {
+                without_verdict(run, why)
+            }
             _ => run,
         }
     }
@@ -213,7 +205,7 @@ impl Health {
             return;
         }
         if let Some(symptom) = self
-            .detect_malfunction(target, options, self.probes.len())
+            .detect_malfunction(target, options, self.probes().len())
             .await
         {
             self.mark_broken(&symptom);
@@ -239,7 +231,7 @@ impl Health {
                 "run each of them alone with --case".to_owned(),
             ),
         };
-        let why = format!("{BROKEN_REASON_PREFIX} since {since}: {symptom:?}");
+        let why = format!("the service is broken since {since}: {symptom:?}");
         if self.broken.set(why.clone()).is_err() {
             return 0;
         }
@@ -269,10 +261,10 @@ impl Health {
         options: &Options,
         probe_count: usize,
     ) -> Option<String> {
-        for request in self.probes.iter().take(probe_count) {
+        for request in self.probes().iter().take(probe_count) {
             let (mut backoff, mut timeouts) = (options.backoff(), 0);
             loop {
-                let got = match target.call(request).await.map(crate::run::Answer::new) {
+                let got = match target.call(request).await.map(Answer::new) {
                     Ok(answer) if answer.raw.status < 500 => break,
                     Ok(answer) => answer.outline(),
                     Err(error) => {

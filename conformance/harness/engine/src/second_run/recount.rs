@@ -1,4 +1,4 @@
-//! Tells a known loss whose size varies by chance from one that has grown or is gone. Nothing here does I/O.
+//! Tells a known loss whose size varies by chance from one that has grown or is gone.
 //!
 //! Expectations hold one sample of such a loss. So a case that differs from them only in how much it loses runs again, and the
 //! difference counts if it is the same each time, or is far beyond the spread of the runs.
@@ -8,10 +8,13 @@
 use lookback_cases::expectations::changes::Change;
 use lookback_cases::expectations::{Policy, Standing};
 use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_cases::run::{CaseResult, TargetLost, Verdict};
+
+use crate::Engine;
+use crate::run::Ended;
 
 /// How often such a case runs again.
-pub const RECOUNTS: usize = 5;
+const RECOUNTS: usize = 5;
 /// How many times the spread a loss has to grow by, if it varies.
 const SPREADS_MIN: u64 = 2;
 
@@ -54,13 +57,44 @@ fn deviation(policy: &Policy, run: &CaseResult) -> Option<Deviation> {
     Some(deviation)
 }
 
-/// Whether a run is unexpected only because of how many items are wrong, or which, where some are known to be.
-pub fn needs_recount(policy: &Policy, run: &CaseResult) -> bool {
-    policy.standing_of(run) == Standing::Unexpected && deviation(policy, run).is_some()
+impl Engine {
+    /// Marks the results that differ from their expectations only by chance, unless the run has failed anyway.
+    pub(crate) async fn recount(&self, all: &mut [Ended<'_>]) -> Result<(), TargetLost> {
+        let Some(policy) = self
+            .policy
+            .expectations
+            .as_ref()
+            .filter(|_| self.policy.repeats_often)
+        else {
+            return Ok(());
+        };
+        let mut unexpected = Vec::from_iter(all);
+        unexpected.retain(|it| policy.standing_of(&it.run.result) == Standing::Unexpected);
+        if unexpected
+            .iter()
+            .any(|it| deviation(policy, &it.run.result).is_none())
+        {
+            return Ok(());
+        }
+        unexpected.sort_by(|one, other| one.run.result.took_s.total_cmp(&other.run.result.took_s));
+        for ended in unexpected {
+            let mut runs = vec![ended.run.result.clone()];
+            while !varies_by_chance(policy, &runs) {
+                if runs.len() > RECOUNTS || self.options.is_interrupted() {
+                    return Ok(());
+                }
+                self.options.shared.note_second_run(Some(&ended.program.id));
+                runs.push(self.run_extra(ended.program).await?);
+                self.options.shared.note_second_run(None);
+            }
+            ended.run.result.trail.loss_varies = true;
+        }
+        Ok(())
+    }
 }
 
 /// Whether the runs of one case differ from the expectations only by chance.
-pub fn varies_by_chance(policy: &Policy, runs: &[CaseResult]) -> bool {
+fn varies_by_chance(policy: &Policy, runs: &[CaseResult]) -> bool {
     let deviations = runs.iter().map(|it| deviation(policy, it));
     deviations
         .collect::<Option<Vec<_>>>()

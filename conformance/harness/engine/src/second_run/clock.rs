@@ -1,0 +1,168 @@
+//! Suspects the clock that Lookback moves before it blames the service.
+//!
+//! A failure that a jump of the clock [may have caused](Doubts) counts only if it repeats in a careful run: its work gets real time,
+//! and its monotonic clocks jump too.
+//!
+//! Wrong items that go away when work gets real time may be a race of the service, so they are not judged. The tracer moves
+//! monotonic clocks only for Go, so for any other traced program a case that needs that is not judged.
+
+use std::sync::Once;
+use std::time::Duration;
+
+use lookback_cases::program::Program;
+use lookback_cases::run::{CaseResult, Options, TargetLost, UNREPEATED, Verdict};
+use lookback_cases::verdict::trail::ClockDoubt;
+use lookback_cases::words;
+use lookback_launch::started::{Care, Doubts, Instance, Monotonic};
+
+use crate::Engine;
+use crate::pool::Lease;
+use crate::run::Recorded;
+
+/// Work that outlasts this much real time is taken to wait for the clock.
+const WORK_S_MAX: f64 = 20.0;
+
+impl Engine {
+    /// Runs a program at its time of day, and a second time if the clock may have failed it.
+    pub(crate) async fn run_doubting_clock(
+        &self,
+        lease: &Lease<'_>,
+        program: &Program,
+        number: usize,
+        options: &Options,
+        recorded: Recorded,
+    ) -> Result<CaseResult, TargetLost> {
+        lease.wait_until(program.circumstances.time_of_day_s).await;
+        let is_doubted = |it: &&Instance| it.has_moved_clock() && self.policy.doubts_clock;
+        let Some(instance) = lease.instance().filter(is_doubted) else {
+            return self
+                .run_once(lease, program, number, options, recorded)
+                .await;
+        };
+        instance.begin_with(Care::default());
+        let mut result = self
+            .run_once(lease, program, number, options, recorded)
+            .await?;
+        let doubts = instance.begin_with(Care::default());
+        let has_failed = result.failure.is_some() && !lease.health().is_broken();
+        if has_failed && instance.tracer_error().is_none() {
+            result = match care_for(doubts, instance, options) {
+                Remedy::None => result,
+                Remedy::Impossible => with_unmoved_timers(result),
+                Remedy::Careful(care) => {
+                    // Without its second run, what the first has found would be lost.
+                    let options = Options {
+                        stops_at: None,
+                        ..options.clone()
+                    };
+                    lease.seat().slot.release();
+                    lease.wait_until(program.circumstances.time_of_day_s).await;
+                    instance.begin_with(care);
+                    let second = Box::pin(self.run_once(
+                        lease,
+                        program,
+                        self.new_number(),
+                        &options,
+                        recorded,
+                    ))
+                    .await;
+                    instance.begin_with(Care::default());
+                    after_careful_run(result, second?, care)
+                }
+            };
+        }
+        Ok(self.if_clock_holds(lease, instance, result).await)
+    }
+
+    /// A result counts only if the service still follows the clock afterwards.
+    async fn if_clock_holds(
+        &self,
+        lease: &Lease<'_>,
+        instance: &Instance,
+        result: CaseResult,
+    ) -> CaseResult {
+        let can_prove = !lease.health().is_broken() && !self.options.is_interrupted();
+        if !can_prove && instance.tracer_error().is_none() {
+            return result;
+        }
+        let Err(why) = self.pool.prove_clock(instance).await else {
+            return result;
+        };
+        static WARNING: Once = Once::new();
+        WARNING.call_once(|| {
+            tracing::warn!(
+                "{why}. No case is judged by such a clock, and a new instance takes over"
+            )
+        });
+        lease.spend();
+        result.not_judged(why)
+    }
+}
+
+/// What can be done about the doubts that a run has raised.
+enum Remedy {
+    None,
+    Careful(Care),
+    Impossible,
+}
+
+fn care_for(doubts: Doubts, instance: &Instance, options: &Options) -> Remedy {
+    let monotonic = doubts
+        .has_jumped_over_interval
+        .then(|| instance.monotonic());
+    let moves_monotonic = monotonic == Some(Monotonic::Movable);
+    if monotonic == Some(Monotonic::Real) {
+        return Remedy::Impossible;
+    }
+    if !doubts.has_jumped_over_work && !moves_monotonic {
+        return Remedy::None;
+    }
+    let work_limit = Duration::from_secs_f64(options.wait_s_max.clamp(0.0, WORK_S_MAX));
+    Remedy::Careful(Care {
+        work_limit,
+        moves_monotonic,
+    })
+}
+
+fn summary(result: &CaseResult) -> String {
+    let failure = result.failure.as_ref();
+    failure.map(words::summary).unwrap_or_default()
+}
+
+fn with_unmoved_timers(mut result: CaseResult) -> CaseResult {
+    let why = "the service may time a token or a limit by its monotonic clock, which a tracer does not move";
+    let reason = format!("{why}: {}", summary(&result));
+    result.trail.clock_doubt = Some(ClockDoubt::Open);
+    result.not_judged(reason)
+}
+
+fn after_careful_run(mut first: CaseResult, mut second: CaseResult, care: Care) -> CaseResult {
+    second.leftovers.extend(first.leftovers.iter().cloned());
+    second.took_s += first.took_s;
+    let change = match care.moves_monotonic {
+        true => "when its monotonic clock was moved too",
+        false => "when the clock did not jump over its work",
+    };
+    let why = format!(
+        "passed {change}; before that it failed at {}",
+        summary(&first)
+    );
+    // An interval that runs out changes items for a reason.
+    let may_be_race = first.has_wrong_items() && !care.moves_monotonic;
+    second.trail.clock_doubt = Some(match may_be_race {
+        true => ClockDoubt::Open,
+        false => ClockDoubt::IsCause,
+    });
+    match second.verdict {
+        Verdict::Fail if may_be_race && !second.has_wrong_items() => {
+            first.add_note(UNREPEATED);
+            first
+        }
+        Verdict::Pass if may_be_race => second.not_judged(why),
+        Verdict::Pass => {
+            second.add_note(&why);
+            second
+        }
+        _ => second,
+    }
+}

@@ -1,0 +1,227 @@
+//! Finds out when a failure happens, and says whether it stands.
+//!
+//! | further runs show that it | explanation | ruling |
+//! | --- | --- | --- |
+//! | comes again alone | `Always` | stands |
+//! | passes alone, and fails beside some of the programs that were there | `Beside` | stands |
+//! | passes, both alone and beside those | `Sometimes` | stands |
+//! | nothing, because none has made that very check again | `Unknown` | stands |
+//! | goes away when the clock is moved with care | `CausedByClock` | withdrawn |
+//! | goes away without an earlier write that the service had to reject, which is a failure of its own | `CausedByWrongWrite` | withdrawn |
+//! | may be the work of a moved clock, and no run can tell | `ClockInDoubt` | not judged |
+//! | happens on the reference model too, so that the fault is Lookback's | `FailsOnModel` | not judged |
+
+use std::sync::Arc;
+
+use lookback_cases::finding::{Finding, Findings};
+use lookback_cases::program::{Circumstances, Program};
+use lookback_cases::run::{CaseResult, TargetLost};
+use lookback_cases::verdict::trail::{CheckId, ClockDoubt};
+
+use crate::Engine;
+use crate::run::{Recorded, not_run};
+
+/// How often a failure has to stay away alone and come beside its company, before chance is ruled out.
+const ALTERNATIONS: usize = 2;
+
+#[derive(Clone, Debug)]
+pub enum Explanation {
+    Always,
+    /// The fewest other programs that it needs.
+    Beside(Vec<Arc<Program>>),
+    Sometimes,
+    Unknown,
+    CausedByClock,
+    CausedByWrongWrite,
+    ClockInDoubt,
+    FailsOnModel,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ruling {
+    Stands,
+    Withdrawn,
+    NotJudged,
+}
+
+impl Explanation {
+    pub fn ruling(&self) -> Ruling {
+        match self {
+            Self::Always | Self::Beside(_) | Self::Sometimes | Self::Unknown => Ruling::Stands,
+            Self::CausedByClock | Self::CausedByWrongWrite => Ruling::Withdrawn,
+            Self::ClockInDoubt | Self::FailsOnModel => Ruling::NotJudged,
+        }
+    }
+
+    /// What a report adds to a failure whose case may pass when the user repeats it.
+    pub fn note(&self) -> Option<String> {
+        match self {
+            Self::Sometimes => {
+                Some("it happens only sometimes: the same check passed in a second run".to_owned())
+            }
+            Self::Beside(company) => {
+                let ids = Vec::from_iter(company.iter().map(|it| it.id.as_str())).join(", ");
+                Some(format!(
+                    "it happens only beside other work: the case passes alone, and fails with {ids}"
+                ))
+            }
+            _ => None,
+        }
+    }
+}
+
+/// What a further run has made of a check that had failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Recheck {
+    Failed,
+    Passed,
+    NotMade,
+}
+
+impl Recheck {
+    pub fn of(check: &CheckId, run: &CaseResult) -> Self {
+        let mut findings = run.failure.iter().flat_map(Findings::counted);
+        if findings.any(|it| it.tier().is_some() && CheckId::of(it) == *check) {
+            return Self::Failed;
+        }
+        let made = run.trail.checks.get(check);
+        let has_passed = match made {
+            Some(made) => !made.has_findings && made.unchecked_keys.is_empty(),
+            None => check.is_incidental() && run.trail.calls.is_complete,
+        };
+        if has_passed {
+            Self::Passed
+        } else {
+            Self::NotMade
+        }
+    }
+
+    /// Of all checks that `first` has failed: passed if any has, and else failed if any has.
+    pub(super) fn of_all(first: &CaseResult, run: &CaseResult) -> Self {
+        let findings = first.failure.iter().flat_map(Findings::counted);
+        let failed = findings.filter(|it| it.tier().is_some());
+        let rechecks = Vec::from_iter(failed.map(|it: &Finding| Self::of(&CheckId::of(it), run)));
+        let mut by_precedence = [Self::Passed, Self::Failed].into_iter();
+        by_precedence
+            .find(|it| rechecks.contains(it))
+            .unwrap_or(Self::NotMade)
+    }
+}
+
+impl Engine {
+    /// Finds out when a program fails. `company` was there when it did, and `recheck` says what a run has made of the failed check.
+    /// Also returns the result of its run alone.
+    ///
+    /// # Errors
+    /// The service has become unreachable.
+    pub async fn explain(
+        &self,
+        program: &Program,
+        company: &[Arc<Program>],
+        recheck: impl Fn(&CaseResult) -> Recheck + Sync,
+    ) -> Result<(Explanation, CaseResult), TargetLost> {
+        let alone = match company {
+            [] => self.run_extra(program).await?,
+            _ => self.run_on_unused_process(program).await?,
+        };
+        let explanation = match (recheck(&alone), alone.trail.clock_doubt) {
+            (Recheck::Failed, _) => Explanation::Always,
+            (_, Some(ClockDoubt::Open)) => Explanation::ClockInDoubt,
+            (Recheck::Passed, Some(ClockDoubt::IsCause)) => Explanation::CausedByClock,
+            (Recheck::NotMade, _) => Explanation::Unknown,
+            (Recheck::Passed, None) => {
+                match self.least_company(program, company, &recheck).await? {
+                    Some(needed) => Explanation::Beside(needed),
+                    None => Explanation::Sometimes,
+                }
+            }
+        };
+        Ok((explanation, alone))
+    }
+
+    /// Runs a program once more, for a result that no file keeps.
+    pub(super) async fn run_extra(&self, program: &Program) -> Result<CaseResult, TargetLost> {
+        let Ok(lease) = self.pool.lease().await else {
+            return Ok(not_run(program));
+        };
+        let options = self.options_without_resume();
+        Box::pin(self.run_on(
+            &lease,
+            program,
+            self.new_number(),
+            &options,
+            Recorded::Never,
+        ))
+        .await
+    }
+
+    /// Runs a program once more, where no other has left anything behind if the pool can see to that.
+    ///
+    /// # Errors
+    /// The service has become unreachable.
+    pub async fn run_on_unused_process(&self, program: &Program) -> Result<CaseResult, TargetLost> {
+        let Ok(lease) = self.pool.lease_unused().await else {
+            return Ok(not_run(program));
+        };
+        let options = self.options_without_resume();
+        Box::pin(self.run_on(
+            &lease,
+            program,
+            self.new_number(),
+            &options,
+            Recorded::Never,
+        ))
+        .await
+    }
+
+    /// The fewest programs of `company` beside which a program fails that has passed alone. `None` if they make no difference.
+    async fn least_company(
+        &self,
+        program: &Program,
+        company: &[Arc<Program>],
+        recheck: &(impl Fn(&CaseResult) -> Recheck + Sync),
+    ) -> Result<Option<Vec<Arc<Program>>>, TargetLost> {
+        let mut needed = Vec::from_iter(company.iter().filter(|it| !self.waits_long(it)).cloned());
+        if needed.is_empty()
+            || self.waits_long(program)
+            || !self.fails_beside(program, &needed, recheck).await?
+        {
+            return Ok(None);
+        }
+        // Most often one is enough, and most often the latest.
+        for one in needed.clone().into_iter().rev() {
+            let only = vec![one];
+            if needed.len() > 1 && self.fails_beside(program, &only, recheck).await? {
+                needed = only;
+            }
+        }
+        for position in (0..needed.len()).rev() {
+            let mut fewer = needed.clone();
+            fewer.remove(position);
+            if fewer.len() > 1 && self.fails_beside(program, &fewer, recheck).await? {
+                needed = fewer;
+            }
+        }
+        for _ in 0..ALTERNATIONS {
+            let fails_alone = self.fails_beside(program, &[], recheck).await?;
+            if fails_alone || !self.fails_beside(program, &needed, recheck).await? {
+                return Ok(None);
+            }
+        }
+        Ok(Some(needed))
+    }
+
+    async fn fails_beside(
+        &self,
+        program: &Program,
+        company: &[Arc<Program>],
+        recheck: &(impl Fn(&CaseResult) -> Recheck + Sync),
+    ) -> Result<bool, TargetLost> {
+        let accompanied = program.under(Circumstances {
+            company: [company, &program.circumstances.company].concat(),
+            ..program.circumstances.clone()
+        });
+        let result = self.run_on_unused_process(&accompanied).await?;
+        Ok(recheck(&result) == Recheck::Failed)
+    }
+}

@@ -1,0 +1,31 @@
+//! Where the programs of a run come from.
+
+use futures::future::BoxFuture;
+use lookback_cases::case::Case;
+use lookback_cases::program::Program;
+use lookback_cases::run::CaseResult;
+
+/// Programs to run, each known by its position. A source may spare the run a program that earlier results have made needless.
+pub trait Source: Sync {
+    fn programs(&self) -> Vec<&Program>;
+
+    /// Waits until it is known whether a program has to run.
+    fn is_needed(&self, _position: usize) -> BoxFuture<'_, bool> {
+        Box::pin(std::future::ready(true))
+    }
+
+    /// Takes note that a program has run, or was left out.
+    fn note_end(&self, _position: usize, _result: Option<&CaseResult>) {}
+}
+
+impl Source for [Program] {
+    fn programs(&self) -> Vec<&Program> {
+        self.iter().collect()
+    }
+}
+
+impl Source for [&Case] {
+    fn programs(&self) -> Vec<&Program> {
+        self.iter().map(|case| case.program()).collect()
+    }
+}
