@@ -10,7 +10,7 @@ use lookback_cases::finding::Tier;
 use lookback_cases::program::Program;
 use lookback_cases::run::{Options, Verdict, judge_program};
 use lookback_in_process::model::Model;
-use lookback_machine::{Goal, Group, Plan};
+use lookback_machine::{Goal, GoalGroup, Plan};
 use lookback_reference::{Choices, Settings};
 use lookback_reproduce::{Failure, Limits, reproduce};
 
@@ -158,7 +158,7 @@ async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
     for seed in 0..20 {
         let mut plan = Plan::of_turn(
             seed,
-            if goal.group() == Group::Requests {
+            if goal.group() == GoalGroup::Requests {
                 8
             } else {
                 9

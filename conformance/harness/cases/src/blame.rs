@@ -25,7 +25,7 @@ use serde_json::Value;
 use crate::equality::{are_equal, differing_names, equal};
 use crate::finding::{Blamed, Finding, Findings, Insight, Kind, Place, RecoveryPath};
 use crate::finding::{StepId, StepKind, Tier};
-use crate::judge::wrong::Compared;
+use crate::judge::wrong::ComparedItems;
 use crate::program::{Action, Program};
 use crate::transcript::{State, Transcript};
 
@@ -54,7 +54,7 @@ fn explains(expected: Option<&Value>, found: Option<&Value>, live: Option<&Value
 /// The findings of a comparison at a step. If the live table has shown none of the items either, the path was not judged.
 pub(crate) fn findings(
     step: StepId,
-    compared: &Compared,
+    compared: &ComparedItems,
     blames: &[Blamed],
     insight: Option<Insight>,
 ) -> Vec<Finding> {

@@ -34,7 +34,7 @@ use control::Control;
 use filter::Filter;
 use readings::Reading;
 use twin::Twin;
-use writes::Writes;
+use writes::TableWrites;
 
 /// One table between two bursts of writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -85,7 +85,7 @@ pub struct Table {
     pub import_arn: Option<String>,
     /// Whether its items may change without a write to it: they expire, or the service may confuse it with a namesake.
     pub is_volatile: bool,
-    writes: Writes,
+    writes: TableWrites,
     /// Grows with everything that a twin has to repeat.
     revision: usize,
     spans: Vec<Span>,

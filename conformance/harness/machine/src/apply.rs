@@ -33,7 +33,7 @@ pub(crate) use reported_time::REPORTED_TIME_CLAUSE;
 pub(crate) use retries::REPEATED_SUBJECT;
 
 use crate::Machine;
-use crate::operation::{Export, Files, Import, Name, Operation, Source, Writers};
+use crate::operation::{Export, Import, ImportFiles, Name, Operation, RestoreSource, Writers};
 use crate::time::BAND_S;
 
 /// The clause of steps that check no rule of DynamoDB.
@@ -61,7 +61,7 @@ impl Machine {
             Operation::DeleteBackup(number) => self.await_jobs_if_taking(*number),
             Operation::Restore { source, name, .. } => self.clear_way_for_restore(*source, *name),
             Operation::CheckReportedTime { table, .. } => {
-                self.clear_way_for_restore(Source::Latest(table), None);
+                self.clear_way_for_restore(RestoreSource::Latest(table), None);
             }
             Operation::Export(export) | Operation::FailExport(export) => {
                 self.clear_way_for_export(*export);
@@ -73,12 +73,12 @@ impl Machine {
         }
     }
 
-    fn clear_way_for_restore(&mut self, source: Source, name: Option<Name>) {
+    fn clear_way_for_restore(&mut self, source: RestoreSource, name: Option<Name>) {
         self.choose_target_name(name);
         match source {
-            Source::Backup(number) => self.await_jobs_if_taking(number),
-            Source::Instant { table, instant } => self.await_instant(table, instant),
-            Source::Latest(table) => {
+            RestoreSource::Backup(number) => self.await_jobs_if_taking(number),
+            RestoreSource::Instant { table, instant } => self.await_instant(table, instant),
+            RestoreSource::Latest(table) => {
                 if let Some(window) = self.state.window(table) {
                     self.wait_until_restorable(window.since_s);
                 }
@@ -100,7 +100,7 @@ impl Machine {
 
     fn clear_way_for_import(&mut self, import: &Import) {
         self.choose_target_name(import.name);
-        if let Files::OfExport(_) = import.files {
+        if let ImportFiles::OfExport(_) = import.files {
             self.await_jobs();
         }
     }

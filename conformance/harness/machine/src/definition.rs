@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::attribute::Attribute;
 use crate::operation::Overrides;
-use crate::options::{Options, maxima};
+use crate::options::{RequestOptions, maxima};
 use crate::step::{merged, without_nulls};
 use crate::{Item, Known};
 
@@ -30,13 +30,13 @@ const EXTRA_WRITE_UNITS: u64 = 40;
 pub(crate) struct Definition {
     /// The partition key, and the sort key if there is one.
     pub keys: Vec<Attribute>,
-    pub indexes: Vec<Index>,
+    pub indexes: Vec<IndexDefinition>,
     /// The read capacity, or `None` for billing on demand.
     pub capacity_units: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Index {
+pub(crate) struct IndexDefinition {
     pub name: &'static str,
     pub keys: Vec<Attribute>,
     pub projection: Projection,
@@ -64,7 +64,7 @@ enum Billing {
     Inherited,
 }
 
-impl Index {
+impl IndexDefinition {
     pub fn global(name: &'static str, keys: Vec<Attribute>) -> Self {
         Self {
             name,
@@ -146,7 +146,7 @@ impl Definition {
     }
 
     /// What an index holds of an item. `None` if the item lacks one of the index's keys.
-    pub fn index_entry(&self, index: &Index, item: &Item) -> Option<Item> {
+    pub fn index_entry(&self, index: &IndexDefinition, item: &Item) -> Option<Item> {
         if !index.keys.iter().all(|key| key.has_valid_value_in(item)) {
             return None;
         }
@@ -161,7 +161,7 @@ impl Definition {
     }
 
     /// The field that gives a global index its capacity or its maxima, if it has either.
-    pub fn index_capacity(&self, index: &Index) -> Option<Value> {
+    pub fn index_capacity(&self, index: &IndexDefinition) -> Option<Value> {
         if index.is_local {
             return None;
         }
@@ -173,7 +173,7 @@ impl Definition {
     }
 
     /// All fields that create an index of this table.
-    pub fn index_input(&self, index: &Index) -> Value {
+    pub fn index_input(&self, index: &IndexDefinition) -> Value {
         match self.index_capacity(index) {
             Some(capacity) => merged(index.input(), capacity),
             None => index.input(),
@@ -181,7 +181,7 @@ impl Definition {
     }
 
     /// The [`Self::index_input`] of each global index, with the maxima that the options ask for.
-    fn global_index_inputs(&self, options: Options) -> Vec<Value> {
+    fn global_index_inputs(&self, options: RequestOptions) -> Vec<Value> {
         let global = self.indexes.iter().filter(|index| !index.is_local);
         let mut inputs = Vec::new();
         for (position, index) in global.enumerate() {
@@ -196,11 +196,11 @@ impl Definition {
 
     fn local_index_inputs(&self) -> Vec<Value> {
         let local = self.indexes.iter().filter(|index| index.is_local);
-        local.map(Index::input).collect()
+        local.map(IndexDefinition::input).collect()
     }
 
     /// The OnDemandThroughput of the table, if the options ask for one and its billing mode allows that.
-    fn maxima_of_table(&self, options: Options) -> Option<Value> {
+    fn maxima_of_table(&self, options: RequestOptions) -> Option<Value> {
         if !options.has_maxima || self.is_provisioned() {
             return None;
         }
@@ -208,7 +208,7 @@ impl Definition {
     }
 
     /// The request of CreateTable.
-    pub fn input(&self, table: &str, options: Options) -> Value {
+    pub fn input(&self, table: &str, options: RequestOptions) -> Value {
         let billing_mode = if self.is_provisioned() {
             options.unless_omitted("PROVISIONED")
         } else {
@@ -277,7 +277,11 @@ impl Definition {
     }
 
     /// The BillingModeOverride for a restore of this source. `PROVISIONED` may be omitted only if the source is provisioned already.
-    fn billing_mode_override(&self, billing: Billing, options: Options) -> Option<&'static str> {
+    fn billing_mode_override(
+        &self,
+        billing: Billing,
+        options: RequestOptions,
+    ) -> Option<&'static str> {
         match billing {
             Billing::Provisioned if self.is_provisioned() => options.unless_omitted("PROVISIONED"),
             Billing::Provisioned => Some("PROVISIONED"),

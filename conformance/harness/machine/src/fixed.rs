@@ -6,9 +6,9 @@
 
 use crate::draw::{expiry, large_text};
 use crate::machine::Purpose;
-use crate::object::{Encoding, Format};
+use crate::object::{ImportEncoding, ImportFormat};
 use crate::operation::{Operation, Setting};
-use crate::options::Options;
+use crate::options::RequestOptions;
 use crate::sample::{TABLE, import, item, key, object, put, with_expiry, write_and_capture};
 use crate::state::State;
 use crate::state::expiry::EXPIRES;
@@ -108,9 +108,9 @@ fn large_texts(path: Path) -> Vec<Operation> {
         .collect();
     let mut operations = Vec::new();
     if path == Path::Import {
-        for format in [Format::Json, Format::Csv] {
-            let object = object(&Encoding::uncompressed(format), items.clone());
-            operations.extend(import(object, Options::default()));
+        for format in [ImportFormat::Json, ImportFormat::Csv] {
+            let object = object(&ImportEncoding::uncompressed(format), items.clone());
+            operations.extend(import(object, RequestOptions::default()));
         }
     } else {
         operations.extend(write_and_capture(path, items.into_iter().map(put)));

@@ -17,7 +17,7 @@ use lookback_cases::case::fault::Fault;
 use lookback_client::ledger::created_table_pointer;
 use serde_json::json;
 
-pub(crate) use evidence::Steps;
+pub(crate) use evidence::StepsWithOrigins;
 
 use crate::refusal::{Obstacle, REFUSALS};
 use crate::step::call;
@@ -83,7 +83,7 @@ enum Stake {
 /// A set of goals that one program can aim at together. A program injects only one kind of fault, so that a failure can be attributed to
 /// it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Group {
+pub enum GoalGroup {
     /// Every [`Goal::During`] with this fault.
     During(Fault),
     /// Every [`Goal::After`] and [`Goal::Kept`] with this fault.
@@ -94,7 +94,7 @@ pub enum Group {
     Requests,
 }
 
-impl Group {
+impl GoalGroup {
     /// The groups of these faults. A fault that stops the service has two, because it can come after a request or during one.
     pub(crate) fn of_faults(faults: &[Fault]) -> Vec<Self> {
         let mut groups = Vec::new();
@@ -171,10 +171,10 @@ fn can_hit(fault: Fault, operation: Api) -> bool {
 impl Goal {
     /// The goals of a run with these faults, on a service that has the features for which `is_offered` holds.
     pub fn all(faults: &[Fault], is_offered: impl Fn(Feature) -> bool) -> BTreeSet<Self> {
-        let mut groups = Group::of_faults(faults);
-        groups.extend([Group::Refusals, Group::Requests]);
+        let mut groups = GoalGroup::of_faults(faults);
+        groups.extend([GoalGroup::Refusals, GoalGroup::Requests]);
         let mut goals = BTreeSet::new();
-        for goal in groups.into_iter().flat_map(Group::goals) {
+        for goal in groups.into_iter().flat_map(GoalGroup::goals) {
             if goal.needs().into_iter().all(&is_offered) {
                 goals.insert(goal);
             }
@@ -194,16 +194,16 @@ impl Goal {
         goals
     }
 
-    pub fn group(&self) -> Group {
+    pub fn group(&self) -> GoalGroup {
         match *self {
-            Self::During(fault, _) => Group::During(fault),
-            Self::After(fault, _) | Self::Kept(fault, ..) => Group::After(fault),
-            Self::Refusal(..) => Group::Refusals,
+            Self::During(fault, _) => GoalGroup::During(fault),
+            Self::After(fault, _) | Self::Kept(fault, ..) => GoalGroup::After(fault),
+            Self::Refusal(..) => GoalGroup::Refusals,
             Self::SecondPage(_)
             | Self::BetweenPages(..)
             | Self::Order(_)
             | Self::ReportedTime
-            | Self::Field(..) => Group::Requests,
+            | Self::Field(..) => GoalGroup::Requests,
         }
     }
 
@@ -233,8 +233,8 @@ impl Goal {
     /// Whether its fault stops the service, which is then started again.
     pub(crate) fn has_restart(&self) -> bool {
         match self.group() {
-            Group::During(fault) | Group::After(fault) => fault.shutdown().is_some(),
-            Group::Refusals | Group::Requests => false,
+            GoalGroup::During(fault) | GoalGroup::After(fault) => fault.shutdown().is_some(),
+            GoalGroup::Refusals | GoalGroup::Requests => false,
         }
     }
 

@@ -14,13 +14,13 @@ use crate::canonical::{KeyId, key_id};
 use crate::contents::{KeyEntry, PossibleItems, TableContents};
 
 #[derive(Clone, Default)]
-pub(crate) struct History {
-    timelines: BTreeMap<KeyId, Timeline>,
+pub(crate) struct TableHistory {
+    timelines: BTreeMap<KeyId, KeyTimeline>,
 }
 
 /// What one key has held.
 #[derive(Clone)]
-struct Timeline {
+struct KeyTimeline {
     key: Rc<Item>,
     /// Oldest first. The first entry is a placeholder for the initial state, in which the key has no item.
     versions: Vec<Version>,
@@ -34,19 +34,19 @@ struct Version {
 
 /// The times from `from_s` to `to_s`, both included. A read sees each item as it was at one of them.
 #[derive(Clone, Copy)]
-pub(crate) struct Interval {
+pub(crate) struct ReadInterval {
     pub from_s: i64,
     pub to_s: i64,
 }
 
 /// An item that was written in a period, as it was at the start and at the end.
-pub(crate) struct Record {
+pub(crate) struct PeriodRecord {
     pub key: Rc<Item>,
     pub old: Option<Rc<Item>>,
     pub new: Option<Rc<Item>>,
 }
 
-impl Interval {
+impl ReadInterval {
     /// Later than every write.
     pub const END: Self = Self {
         from_s: i64::MAX,
@@ -62,7 +62,7 @@ impl Interval {
     }
 }
 
-impl Timeline {
+impl KeyTimeline {
     fn new(key: &Item) -> Self {
         let without_item = Version {
             written_s: i64::MIN,
@@ -75,7 +75,7 @@ impl Timeline {
     }
 
     /// The candidates of the last version before the interval, and of all versions in it.
-    fn during(&self, interval: Interval) -> PossibleItems {
+    fn during(&self, interval: ReadInterval) -> PossibleItems {
         let earlier_count = self
             .versions
             .partition_point(|version| version.written_s < interval.from_s);
@@ -98,13 +98,13 @@ impl Timeline {
     }
 }
 
-impl History {
+impl TableHistory {
     /// Notes a write, after which the key holds one of the candidates.
     pub fn record(&mut self, key: &Item, written_s: i64, candidates: PossibleItems) {
         let timeline = self
             .timelines
             .entry(key_id(key))
-            .or_insert_with(|| Timeline::new(key));
+            .or_insert_with(|| KeyTimeline::new(key));
         timeline.versions.push(Version {
             written_s,
             candidates,
@@ -133,10 +133,10 @@ impl History {
     }
 
     pub fn present(&self) -> TableContents {
-        self.during(Interval::END)
+        self.during(ReadInterval::END)
     }
 
-    pub fn during(&self, interval: Interval) -> TableContents {
+    pub fn during(&self, interval: ReadInterval) -> TableContents {
         let entries = self.timelines.values().map(|timeline| KeyEntry {
             key: Rc::clone(&timeline.key),
             candidates: timeline.during(interval),
@@ -154,9 +154,9 @@ impl History {
 
     /// A record of each item that was written in a period whose ends are only known to `tolerance_s`. `None` if the table's
     /// contents are uncertain at either end.
-    pub fn records(&self, from_s: i64, to_s: i64, tolerance_s: i64) -> Option<Vec<Record>> {
-        let start = Interval::around(from_s, tolerance_s);
-        let end = Interval::around(to_s, tolerance_s);
+    pub fn records(&self, from_s: i64, to_s: i64, tolerance_s: i64) -> Option<Vec<PeriodRecord>> {
+        let start = ReadInterval::around(from_s, tolerance_s);
+        let end = ReadInterval::around(to_s, tolerance_s);
         let period = start.from_s..=end.to_s;
         let mut records = Vec::new();
         for timeline in self.timelines.values() {
@@ -168,7 +168,7 @@ impl History {
             let mut versions = timeline.versions.iter();
             let was_written = versions.any(|version| period.contains(&version.written_s));
             if was_written {
-                records.push(Record {
+                records.push(PeriodRecord {
                     key: Rc::clone(&timeline.key),
                     old: old.clone(),
                     new: new.clone(),

@@ -10,7 +10,7 @@ mod past;
 
 use lookback_traffic::rng::SeededRng;
 
-use crate::operation::{Name, Number, Operation, Source};
+use crate::operation::{Name, Number, Operation, RestoreSource};
 use crate::time::{BAND_S, INSTANT_S, PERIOD_S_MIN};
 use crate::{Feature, Machine};
 
@@ -38,7 +38,7 @@ impl Machine {
             self.check_past(rng, name, instant_count.min(count_max));
         }
         for number in self.state.existing_backups() {
-            self.recover_with_any_overrides(rng, Source::Backup(number));
+            self.recover_with_any_overrides(rng, RestoreSource::Backup(number));
         }
         self.list_backups(rng);
         self.describe_recoveries();
@@ -94,7 +94,7 @@ impl Machine {
         has_started
     }
 
-    fn recover_with_any_overrides(&mut self, rng: &mut SeededRng, source: Source) {
+    fn recover_with_any_overrides(&mut self, rng: &mut SeededRng, source: RestoreSource) {
         let overrides = self.state.any_overrides(rng);
         self.recover(&Operation::Restore {
             source,

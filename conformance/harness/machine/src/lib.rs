@@ -72,7 +72,7 @@ use lookback_protocol::wire::Operation as Api;
 pub use draw::Plan;
 pub use feature::Feature;
 pub use fixed::fixed_scripts;
-pub use goal::{Goal, Group, PageChange};
+pub use goal::{Goal, GoalGroup, PageChange};
 use machine::Machine;
 pub use probes::QUICK_PROBE_S;
 pub use script::{Origin, Script};

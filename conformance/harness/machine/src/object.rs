@@ -12,20 +12,20 @@ use crate::Item;
 use crate::attribute::{Attribute, Scalar};
 use crate::canonical::type_and_content;
 use crate::definition::Definition;
-use crate::options::Options;
+use crate::options::RequestOptions;
 use crate::step::{BUCKET, without_nulls};
 
 /// How many bytes at the start of a file a reader looks at to guess its character encoding.
 const SNIFFED_BYTE_COUNT: usize = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Format {
+pub(crate) enum ImportFormat {
     Json,
     Ion,
     Csv,
 }
 
-impl Format {
+impl ImportFormat {
     /// Its name in requests.
     pub fn name(self) -> &'static str {
         match self {
@@ -38,8 +38,8 @@ impl Format {
 
 /// What an ImportTable has to be told in order to read its objects.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Encoding {
-    pub format: Format,
+pub(crate) struct ImportEncoding {
+    pub format: ImportFormat,
     pub compression: Option<Compress>,
     /// For CSV. `None` leaves it to the default, a comma.
     pub delimiter: Option<char>,
@@ -47,12 +47,12 @@ pub(crate) struct Encoding {
     pub header_list: Option<Vec<&'static str>>,
 }
 
-impl Encoding {
-    pub fn uncompressed(format: Format) -> Self {
+impl ImportEncoding {
+    pub fn uncompressed(format: ImportFormat) -> Self {
         Self::new(format, None)
     }
 
-    pub fn new(format: Format, compression: Option<Compress>) -> Self {
+    pub fn new(format: ImportFormat, compression: Option<Compress>) -> Self {
         Self {
             format,
             compression,
@@ -62,7 +62,7 @@ impl Encoding {
     }
 
     /// The fields of an ImportTable. Those that the request leaves out are null.
-    pub fn input(&self, options: Options) -> Value {
+    pub fn input(&self, options: RequestOptions) -> Value {
         let compression = match self.compression {
             Some(compression) => Some(compression.name()),
             None => options.if_stated("NONE"),
@@ -92,14 +92,14 @@ pub(crate) struct FileLayout {
 #[derive(Clone, Debug)]
 pub(crate) struct Object {
     pub key: String,
-    pub encoding: Encoding,
+    pub encoding: ImportEncoding,
     /// For CSV, their attributes are strings and numbers.
     pub items: Vec<Item>,
     pub layout: FileLayout,
 }
 
 impl Object {
-    pub fn new(key: String, encoding: &Encoding, items: Vec<Item>) -> Self {
+    pub fn new(key: String, encoding: &ImportEncoding, items: Vec<Item>) -> Self {
         Self {
             key,
             encoding: encoding.clone(),
@@ -110,7 +110,7 @@ impl Object {
 
     /// The items that a table with this definition must have after importing the object.
     pub fn imported(&self, definition: &Definition) -> Vec<Item> {
-        if self.encoding.format != Format::Csv {
+        if self.encoding.format != ImportFormat::Csv {
             return self.items.clone();
         }
         let keys = definition.attributes();
@@ -183,12 +183,12 @@ impl Object {
     fn lines(&self) -> Vec<Value> {
         let items = self.items.iter();
         match self.encoding.format {
-            Format::Csv => self.csv_rows(),
-            Format::Ion => items.map(|it| ion_line(&json!(it)).into()).collect(),
-            Format::Json if self.layout.escapes_all => items
+            ImportFormat::Csv => self.csv_rows(),
+            ImportFormat::Ion => items.map(|it| ion_line(&json!(it)).into()).collect(),
+            ImportFormat::Json if self.layout.escapes_all => items
                 .map(|item| escape_non_ascii(&json!({ "Item": item }).to_string()).into())
                 .collect(),
-            Format::Json => items.map(|item| json!({ "Item": item })).collect(),
+            ImportFormat::Json => items.map(|item| json!({ "Item": item })).collect(),
         }
     }
 
@@ -244,7 +244,7 @@ impl Object {
     }
 
     fn has_crlf(&self) -> bool {
-        self.encoding.format == Format::Csv && self.layout.ends_rows_with_crlf
+        self.encoding.format == ImportFormat::Csv && self.layout.ends_rows_with_crlf
     }
 }
 

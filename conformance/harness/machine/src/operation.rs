@@ -9,12 +9,12 @@ use lookback_cases::case::step::OtherCaller;
 use serde_json::{Value, json};
 
 use crate::Item;
-use crate::definition::{Definition, Index};
-use crate::object::{Encoding, Format, Object};
-use crate::options::Options;
-use crate::selection::Filter;
+use crate::definition::{Definition, IndexDefinition};
+use crate::object::{ImportEncoding, ImportFormat, Object};
+use crate::options::RequestOptions;
+use crate::selection::ExportFilter;
 use crate::state::expiry::Spelling;
-use crate::write::{ItemAction, Write};
+use crate::write::{ItemAction, ItemWrite};
 
 /// The end of a table's name, after the prefix of the case.
 pub(crate) type Name = &'static str;
@@ -26,7 +26,7 @@ pub(crate) enum Operation {
     CreateTable {
         name: Name,
         definition: Definition,
-        options: Options,
+        options: RequestOptions,
         /// Further fields of the request, such as tags.
         fields: Value,
     },
@@ -35,9 +35,9 @@ pub(crate) enum Operation {
     /// Creates and deletes a table of the same name in another region or account.
     Namesake(Name, OtherCaller),
 
-    Write(Write),
+    Write(ItemWrite),
     /// A write that the service has to reject as a whole, because its last change is invalid.
-    InvalidWrite(Write),
+    InvalidWrite(ItemWrite),
     /// Several clients each write their version of one item, all at once.
     Race {
         table: Name,
@@ -55,7 +55,7 @@ pub(crate) enum Operation {
     DeleteBackup(Number),
     /// Starts a restore.
     Restore {
-        source: Source,
+        source: RestoreSource,
         /// Without a name, the copy is only compared, and no later operation uses it.
         name: Option<Name>,
         overrides: Overrides,
@@ -76,7 +76,7 @@ pub(crate) enum Operation {
     FailImport(Import),
     /// Exports a table to a missing bucket. Any outcome is accepted.
     StrayExport(Name),
-    Restart(Restart),
+    Restart(RestartOperation),
 
     /// Waits for this number of seconds.
     Wait(i64),
@@ -147,7 +147,7 @@ impl Operation {
         Self::CreateTable {
             name,
             definition,
-            options: Options::default(),
+            options: RequestOptions::default(),
             fields: json!({}),
         }
     }
@@ -159,11 +159,11 @@ impl Operation {
 
     /// A PutItem, an UpdateItem or a DeleteItem.
     pub fn single_write(table: Name, action: ItemAction) -> Self {
-        Self::Write(Write::single(table, action))
+        Self::Write(ItemWrite::single(table, action))
     }
 
     /// A restore without overrides, whose copy is only compared.
-    pub fn restore(source: Source) -> Self {
+    pub fn restore(source: RestoreSource) -> Self {
         Self::Restore {
             source,
             name: None,
@@ -206,7 +206,7 @@ pub(crate) enum Setting {
     ToggleTimeToLive(&'static str),
     /// Creates a global index. If the table has one of its name, deletes that.
     ToggleIndex {
-        index: Index,
+        index: IndexDefinition,
         /// Whether AttributeDefinitions has only the keys of the new index, instead of all that the table then uses.
         defines_only_own_keys: bool,
     },
@@ -224,14 +224,14 @@ pub(crate) enum Setting {
 /// What other clients send beside a request.
 #[derive(Clone, Debug)]
 pub(crate) struct Writers {
-    pub writes: Vec<Write>,
+    pub writes: Vec<ItemWrite>,
     /// Whether each write has its own client. Otherwise one client spreads them over the first half second of the request.
     pub at_once: bool,
 }
 
 /// What a restore brings back.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Source {
+pub(crate) enum RestoreSource {
     Backup(Number),
     Instant {
         table: Name,
@@ -252,11 +252,11 @@ pub(crate) struct Overrides {
     pub provisions: bool,
     /// Whether the request asks for billing on demand. `provisions` takes priority.
     pub is_on_demand: bool,
-    pub options: Options,
+    pub options: RequestOptions,
 }
 
 impl Overrides {
-    pub fn keeps(&self, index: &Index) -> bool {
+    pub fn keeps(&self, index: &IndexDefinition) -> bool {
         let kept = if index.is_local {
             &self.local
         } else {
@@ -269,57 +269,57 @@ impl Overrides {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Export {
     pub table: Name,
-    pub scope: Scope,
+    pub scope: ExportScope,
     pub prefix: Option<&'static str>,
     /// DynamoDB JSON or Ion.
-    pub format: Format,
+    pub format: ImportFormat,
     /// Whether the request leaves the end of its period to the service.
     pub is_open_ended: bool,
-    pub filter: Option<Filter>,
-    pub options: Options,
+    pub filter: Option<ExportFilter>,
+    pub options: RequestOptions,
 }
 
 impl Export {
     /// An export as DynamoDB JSON, without a filter or options.
-    pub fn plain(table: Name, scope: Scope) -> Self {
+    pub fn plain(table: Name, scope: ExportScope) -> Self {
         Self {
             table,
             scope,
             prefix: Some("out"),
-            format: Format::Json,
+            format: ImportFormat::Json,
             is_open_ended: false,
             filter: None,
-            options: Options::default(),
+            options: RequestOptions::default(),
         }
     }
 
-    pub fn in_format(self, format: Format) -> Self {
+    pub fn in_format(self, format: ImportFormat) -> Self {
         Self { format, ..self }
     }
 }
 
 /// What an export holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Scope {
+pub(crate) enum ExportScope {
     /// All items, at the time of the request.
     Present,
     /// All items, at an earlier instant.
     Instant(Number),
     /// The changes between two instants.
-    Period(Period),
+    Period(IncrementalPeriod),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Period {
+pub(crate) struct IncrementalPeriod {
     pub from: Number,
     pub to: Number,
     pub has_old_images: bool,
 }
 
-impl Scope {
+impl ExportScope {
     /// The changes between two instants, with old and new images.
     pub fn between(from: Number, to: Number) -> Self {
-        Self::Period(Period {
+        Self::Period(IncrementalPeriod {
             from,
             to,
             has_old_images: true,
@@ -342,28 +342,28 @@ impl Scope {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Import {
-    pub files: Files,
+    pub files: ImportFiles,
     pub definition: Definition,
     /// Without a name, the new table is only compared, and no later operation uses it.
     pub name: Option<Name>,
-    pub options: Options,
+    pub options: RequestOptions,
 }
 
 impl Import {
     /// An import without options, whose table is only compared.
-    pub fn plain(files: Files, definition: Definition) -> Self {
+    pub fn plain(files: ImportFiles, definition: Definition) -> Self {
         Self {
             files,
             definition,
             name: None,
-            options: Options::default(),
+            options: RequestOptions::default(),
         }
     }
 }
 
 /// What an import reads.
 #[derive(Clone, Debug)]
-pub(crate) enum Files {
+pub(crate) enum ImportFiles {
     Uploaded(Location),
     OfExport(Number),
 }
@@ -373,17 +373,17 @@ pub(crate) enum Files {
 pub(crate) struct Location {
     /// Empty for the whole bucket.
     pub prefix: String,
-    pub encoding: Encoding,
+    pub encoding: ImportEncoding,
 }
 
-impl Files {
-    pub fn under(prefix: String, encoding: Encoding) -> Self {
+impl ImportFiles {
+    pub fn under(prefix: String, encoding: ImportEncoding) -> Self {
         Self::Uploaded(Location { prefix, encoding })
     }
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Restart {
+pub(crate) struct RestartOperation {
     pub fault: Fault,
     /// Whether all descriptions have to stay the same, for which they first get time to settle.
     pub compares_descriptions: bool,

@@ -17,7 +17,7 @@ const REQUEST_UNITS_MAX: u64 = 40_000;
 
 /// Each request uses those options that it has a field for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Options {
+pub(crate) struct RequestOptions {
     pub defaults: Defaults,
     pub encryption: Option<Encryption>,
     pub names_bucket_owner: bool,
@@ -50,7 +50,7 @@ pub(crate) enum Encryption {
     NamedKey,
 }
 
-impl Options {
+impl RequestOptions {
     /// Every optional field at once.
     pub const FULLEST: Self = Self {
         defaults: Defaults::Stated,

@@ -7,9 +7,11 @@
 //! - The *period* of an incremental export is the time between two instants.
 
 use crate::Feature;
-use crate::operation::{Export, Files, Import, Name, Number, Operation, Scope, Setting, Source};
+use crate::operation::{
+    Export, ExportScope, Import, ImportFiles, Name, Number, Operation, RestoreSource, Setting,
+};
 use crate::state::State;
-use crate::state::tables::Table;
+use crate::state::tables::TableFacts;
 use crate::state::tokens::{SentKind, TokenStatus};
 use crate::time::{BAND_S, INSTANT_S, JOB_S_MAX, TIME_TO_LIVE_CHANGE_S};
 
@@ -48,7 +50,7 @@ pub(crate) fn allows(state: &State, operation: &Operation) -> bool {
             sent.is_some_and(|sent| state.token_status(sent) == TokenStatus::Remembered)
         }
         Operation::FailImport(import) => {
-            let is_uploaded = matches!(import.files, Files::Uploaded(_));
+            let is_uploaded = matches!(import.files, ImportFiles::Uploaded(_));
             is_uploaded && import.name.is_some() && allows_import(state, import)
         }
         Operation::StrayExport(table) => state.window(table).is_some() && state.can_wait(JOB_S_MAX),
@@ -66,7 +68,7 @@ pub(crate) fn allows(state: &State, operation: &Operation) -> bool {
             .table(table)
             .is_some_and(|table| table.history.latest(key) == [None]),
         Operation::CheckReportedTime { table, .. } => {
-            allows_restore(state, Source::Latest(table))
+            allows_restore(state, RestoreSource::Latest(table))
                 && state.can_wait(state.lag_s() + 2 * BAND_S)
         }
 
@@ -102,7 +104,7 @@ fn allows_deletion(state: &State, name: Name) -> bool {
     table.is_protected() || state.can_wait_after(state.previous_deletion_s(table), BAND_S)
 }
 
-fn allows_setting(state: &State, table: &Table, setting: &Setting) -> bool {
+fn allows_setting(state: &State, table: &TableFacts, setting: &Setting) -> bool {
     let is_within_change_quota = table.limited_change_count < LIMITED_CHANGES_MAX;
     match setting {
         Setting::Recovery { .. } | Setting::ToggleStream(_) | Setting::ToggleTag => true,
@@ -125,17 +127,17 @@ fn allows_setting(state: &State, table: &Table, setting: &Setting) -> bool {
     }
 }
 
-fn allows_restore(state: &State, source: Source) -> bool {
+fn allows_restore(state: &State, source: RestoreSource) -> bool {
     match source {
-        Source::Backup(number) => state.has_backup(number),
-        Source::Instant { table, instant } => {
+        RestoreSource::Backup(number) => state.has_backup(number),
+        RestoreSource::Instant { table, instant } => {
             let Some(time) = state.time_in_window(table, instant) else {
                 return false;
             };
             let is_past = time.s_min + INSTANT_S <= state.now.s_min;
             state.is_restorable(time.s_min) || (is_past && state.has(Feature::RecentRestores))
         }
-        Source::Latest(table) => state
+        RestoreSource::Latest(table) => state
             .window(table)
             .is_some_and(|window| state.is_restorable(window.since_s)),
     }
@@ -148,9 +150,9 @@ fn allows_export(state: &State, export: Export) -> bool {
         time.is_some_and(|time| state.is_restorable(time.s_min))
     };
     match export.scope {
-        Scope::Present => state.window(table).is_some(),
-        Scope::Instant(instant) => is_restorable(instant),
-        Scope::Period(period) => {
+        ExportScope::Present => state.window(table).is_some(),
+        ExportScope::Instant(instant) => is_restorable(instant),
+        ExportScope::Period(period) => {
             if !state.is_valid_period(table, period.from, period.to) || !is_restorable(period.to) {
                 return false;
             }

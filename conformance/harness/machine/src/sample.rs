@@ -4,10 +4,10 @@
 
 use crate::attribute::{Attribute, Scalar, with_attributes};
 use crate::definition::Definition;
-use crate::object::{Encoding, Object};
+use crate::object::{ImportEncoding, Object};
 use crate::operation::Operation::{self, Await, CreateBackup, DeleteTable, Upload, Wait};
-use crate::operation::{Files, Import, Name};
-use crate::options::Options;
+use crate::operation::{Import, ImportFiles, Name};
+use crate::options::RequestOptions;
 use crate::state::expiry::{EXPIRES, Spelling};
 use crate::time::BAND_S;
 use crate::write::ItemAction;
@@ -70,13 +70,13 @@ pub(crate) fn write_and_capture(
 }
 
 /// An object with these items, in a folder that is named after its format.
-pub(crate) fn object(encoding: &Encoding, items: Vec<Item>) -> Object {
+pub(crate) fn object(encoding: &ImportEncoding, items: Vec<Item>) -> Object {
     Object::new(format!("{}a", folder(encoding)), encoding, items)
 }
 
 /// Uploads an [`object`], imports its folder, and compares the new table.
-pub(crate) fn import(object: Object, options: Options) -> Vec<Operation> {
-    let files = Files::under(folder(&object.encoding), object.encoding.clone());
+pub(crate) fn import(object: Object, options: RequestOptions) -> Vec<Operation> {
+    let files = ImportFiles::under(folder(&object.encoding), object.encoding.clone());
     let import = Import {
         options,
         ..Import::plain(files, Definition::of(&KEYS))
@@ -84,6 +84,6 @@ pub(crate) fn import(object: Object, options: Options) -> Vec<Operation> {
     vec![Upload(object), Operation::Import(import), Await]
 }
 
-fn folder(encoding: &Encoding) -> String {
+fn folder(encoding: &ImportEncoding) -> String {
     format!("{}/", encoding.format.name())
 }

@@ -42,7 +42,7 @@ pub(crate) struct Expressions {
 
 /// The FilterSpecification of an export (EXPORT-FULL-023). It has at least one expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Filter {
+pub(crate) struct ExportFilter {
     pub expressions: Expressions,
     /// Whether it selects one partition, which many keys of a program share.
     pub has_key_condition: bool,
@@ -50,17 +50,17 @@ pub(crate) struct Filter {
     pub seed: Option<u64>,
 }
 
-impl Filter {
+impl ExportFilter {
     /// Its expressions for a table with this definition.
-    pub fn selection(self, definition: &Definition) -> Selection {
+    pub fn selection(self, definition: &Definition) -> ReadExpressions {
         let keys = &definition.keys;
         let selection = match self.seed {
-            Some(seed) => Selection::any(
+            Some(seed) => ReadExpressions::any(
                 &mut SeededRng::new(seed, FILTER_STREAM),
                 self.expressions,
                 keys,
             ),
-            None => Selection::plain(self.expressions).also_projecting(keys),
+            None => ReadExpressions::plain(self.expressions).also_projecting(keys),
         };
         if !self.has_key_condition {
             return selection;
@@ -72,20 +72,20 @@ impl Filter {
 
 /// The expressions of a Query, a Scan or a filtered export.
 #[derive(Clone)]
-pub(crate) struct Selection {
+pub(crate) struct ReadExpressions {
     /// The fields of the request.
     pub input: Value,
     /// What its key condition selects, if it has one.
-    partition: Option<Partition>,
+    partition: Option<KeyPartition>,
 }
 
 #[derive(Clone)]
-struct Partition {
+struct KeyPartition {
     key_name: &'static str,
     canonical_value: String,
 }
 
-impl Selection {
+impl ReadExpressions {
     fn of(input: Value) -> Self {
         Self {
             input,
@@ -137,7 +137,7 @@ impl Selection {
         self.input.set("KeyConditionExpression", "#k = :k");
         self.define(NAMES, "#k", json!(key_name));
         self.define(VALUES, ":k", value.clone());
-        self.partition = Some(Partition {
+        self.partition = Some(KeyPartition {
             key_name,
             canonical_value: canonical(value),
         });

@@ -22,8 +22,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use backups::Backup;
 use exports::Exported;
-use jobs::Job;
-use tables::Table;
+use jobs::StartedJob;
+use tables::TableFacts;
 use tokens::RepeatableRequest;
 
 use crate::Feature;
@@ -45,7 +45,7 @@ pub(crate) struct State {
     /// The times that items can have as their time to live, by the text that stands for each in an item, such as `${expiry0}`.
     pub expiries: BTreeMap<String, Time>,
     /// All tables in the order of their creation. Deleted ones stay, since their backups and exports do.
-    pub tables: Vec<Table>,
+    pub tables: Vec<TableFacts>,
     /// For each table that exists, its position in `tables`.
     pub positions: BTreeMap<Name, usize>,
     pub backups: Vec<Backup>,
@@ -53,7 +53,7 @@ pub(crate) struct State {
     /// The uploaded objects, by their keys.
     pub objects: BTreeMap<String, Object>,
     /// The jobs that have started, and that no step has waited for yet.
-    pub jobs: Vec<Job>,
+    pub jobs: Vec<StartedJob>,
     /// The requests that can be repeated, by the numbers of their tokens.
     pub tokens: BTreeMap<Number, RepeatableRequest>,
 }

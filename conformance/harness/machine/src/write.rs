@@ -5,7 +5,7 @@ mod request;
 
 use std::collections::BTreeMap;
 
-pub(crate) use edit::Edit;
+pub(crate) use edit::AttributeEdit;
 
 use crate::Item;
 use crate::operation::Name;
@@ -25,13 +25,13 @@ pub(crate) const BATCH_SIZE_MAX: usize = 25;
 
 /// One request that writes items.
 #[derive(Clone, Debug)]
-pub(crate) struct Write {
+pub(crate) struct ItemWrite {
     pub route: Route,
-    pub changes: Vec<Change>,
+    pub changes: Vec<ItemChange>,
     /// Whether it names its tables by their ARNs.
     pub by_arn: bool,
     /// The condition on its last change.
-    pub condition: Option<Condition>,
+    pub condition: Option<WriteCondition>,
     pub return_values: Option<&'static str>,
 }
 
@@ -56,14 +56,14 @@ impl Route {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Condition {
+pub(crate) enum WriteCondition {
     Holds,
     Fails,
 }
 
 /// What a request does to one item of one table.
 #[derive(Clone, Debug)]
-pub(crate) struct Change {
+pub(crate) struct ItemChange {
     pub table: Name,
     pub action: ItemAction,
 }
@@ -75,7 +75,7 @@ pub(crate) enum ItemAction {
     Update {
         key: Item,
         /// By the names of their attributes.
-        edits: BTreeMap<&'static str, Edit>,
+        edits: BTreeMap<&'static str, AttributeEdit>,
     },
     Delete(Item),
     ConditionCheck(Item),
@@ -84,9 +84,11 @@ pub(crate) enum ItemAction {
 /// The error for an action whose result cannot be predicted: a service may reject it, or services differ in its result.
 pub(crate) struct Unpredictable;
 
-impl Write {
+impl ItemWrite {
     pub fn new(route: Route, table: Name, actions: impl IntoIterator<Item = ItemAction>) -> Self {
-        let changes = actions.into_iter().map(|action| Change { table, action });
+        let changes = actions
+            .into_iter()
+            .map(|action| ItemChange { table, action });
         Self {
             route,
             changes: changes.collect(),
@@ -113,19 +115,22 @@ impl Write {
     }
 
     pub fn fails_its_condition(&self) -> bool {
-        self.condition == Some(Condition::Fails)
+        self.condition == Some(WriteCondition::Fails)
     }
 }
 
 impl ItemAction {
-    pub fn update(key: Item, edits: impl IntoIterator<Item = (&'static str, Edit)>) -> Self {
+    pub fn update(
+        key: Item,
+        edits: impl IntoIterator<Item = (&'static str, AttributeEdit)>,
+    ) -> Self {
         let edits = edits.into_iter().collect();
         Self::Update { key, edits }
     }
 
     /// Adds 1 to the attribute `n`, which then shows how often the update was applied.
     pub fn increment(key: Item) -> Self {
-        Self::update(key, [("n", Edit::Add(1))])
+        Self::update(key, [("n", AttributeEdit::Add(1))])
     }
 
     /// The item or the key that the request has.
@@ -150,7 +155,7 @@ impl ItemAction {
 /// The item after an update. If there was no `old` item, the update creates one from its key.
 fn updated(
     key: &Item,
-    edits: &BTreeMap<&'static str, Edit>,
+    edits: &BTreeMap<&'static str, AttributeEdit>,
     old: Option<&Item>,
 ) -> Result<Item, Unpredictable> {
     if old.is_some_and(|item| item.contains_key(LARGE)) {

@@ -16,7 +16,7 @@ use crate::json::{Json, Strings};
 use crate::reproduction::Reproduction;
 use crate::sequence::Sequence;
 use crate::step::{Action, Step};
-use crate::symptom::{Failure, JobFailure, Symptom};
+use crate::symptom::{Failure, FailureSymptom, JobFailure};
 use crate::{Trigger, edit, literal};
 
 /// Equal for cases that probably fail for the same reason.
@@ -180,7 +180,8 @@ fn signature_of_response(sequence: &Sequence, failure: &Failure) -> Signature {
         };
     }
     // The message with which a valid request is rejected is specific enough to identify the defect.
-    let has_message = matches!(&symptom, Symptom::Outcome { wording, .. } if !wording.is_empty());
+    let has_message =
+        matches!(&symptom, FailureSymptom::Outcome { wording, .. } if !wording.is_empty());
     let symptom = format!("{} {symptom:?}", finding.operation());
     if has_message && !check.wants_error() {
         Signature::by_symptom(symptom)
@@ -211,7 +212,7 @@ fn signature(sequence: &Sequence, failure: &Failure) -> Signature {
         return Signature::by_symptom(format!("{:?}", finding.got));
     }
     match failure.symptom() {
-        Symptom::Items(_) => signature_of_wrong_items(sequence, failure),
+        FailureSymptom::Items(_) => signature_of_wrong_items(sequence, failure),
         _ => signature_of_response(sequence, failure),
     }
 }

@@ -1,7 +1,7 @@
 //! Decides whether two failures show the same defect, so that the shrinker does not turn one bug into another.
 //!
 //! A [`Failure`] wraps a [`Finding`], which is one difference that the runner reports. The finding's [`Insight`] is the runner's
-//! explanation, such as a failed job. The [`Symptom`] is the part that must stay the same during shrinking: "an item is missing" stays,
+//! explanation, such as a failed job. The [`FailureSymptom`] is the part that must stay the same during shrinking: "an item is missing" stays,
 //! while the names of the item and its table may change.
 //!
 //! A case has two ways to state its items. It *lists* them one by one, or has many of them *generated*. The runner reports wrong items of
@@ -56,7 +56,7 @@ impl WrongItems {
 
 /// How a failure shows, without the names and values that change while its case shrinks.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Symptom<'f> {
+pub(crate) enum FailureSymptom<'f> {
     /// A request has succeeded or failed where it should not have.
     Outcome {
         status: u16,
@@ -276,23 +276,23 @@ impl Failure {
         }
     }
 
-    pub(crate) fn symptom(&self) -> Symptom<'_> {
+    pub(crate) fn symptom(&self) -> FailureSymptom<'_> {
         let finding = self.finding();
         if let Got::Reply(reply) = &finding.got {
-            return Symptom::Outcome {
+            return FailureSymptom::Outcome {
                 status: reply.status,
                 error: reply.error.as_deref(),
                 wording: wording(reply.message.as_deref().unwrap_or_default()),
             };
         }
         if let Some(mismatch) = self.mismatch() {
-            return Symptom::Items(mismatch);
+            return FailureSymptom::Items(mismatch);
         }
         if finding.is_of_call() && finding.tier() == Some(Tier::Data) {
             let are_absent = finding.got == Got::Nothing;
-            return Symptom::ItemsOfCall { are_absent };
+            return FailureSymptom::ItemsOfCall { are_absent };
         }
-        Symptom::Other {
+        FailureSymptom::Other {
             place: match finding.wildcard_pointer() {
                 Some(pointer) => Place::Member(pointer),
                 None => finding.place.clone(),

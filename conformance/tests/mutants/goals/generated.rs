@@ -9,7 +9,7 @@ use lookback_cases::finding::Findings;
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, Policy, Verdict, judge_program};
 use lookback_client::Target;
-use lookback_machine::{Feature, Goal, Group, PageChange, Plan};
+use lookback_machine::{Feature, Goal, GoalGroup, PageChange, Plan};
 use lookback_reference::Choices;
 use lookback_reproduce::{Failure, with_check};
 
@@ -78,7 +78,7 @@ fn uses_files(feature: Feature) -> bool {
 fn replays_log(goal: &Goal) -> bool {
     let has_restart = matches!(
         goal.group(),
-        Group::After(_) | Group::During(Fault::CleanStop)
+        GoalGroup::After(_) | GoalGroup::During(Fault::CleanStop)
     );
     let has_files = ["ExportTableToPointInTime", "ImportTable"].contains(&goal.operation().name());
     has_restart && !has_files
@@ -155,7 +155,7 @@ fn forget_files(model: &mut Model, call: &Call, goal: &Goal) -> Reply {
 fn respond_with_defect(model: &mut Model, call: &Call, goal: &Goal) -> Reply {
     if matches!(
         goal.group(),
-        Group::After(_) | Group::During(Fault::CleanStop)
+        GoalGroup::After(_) | GoalGroup::During(Fault::CleanStop)
     ) {
         return forget_files(model, call, goal);
     }
@@ -262,7 +262,7 @@ fn is_of_listing(goal: &Goal) -> bool {
 }
 
 fn follows_restart(goal: &Goal) -> bool {
-    matches!(goal.group(), Group::After(_))
+    matches!(goal.group(), GoalGroup::After(_))
 }
 
 /// No step checks such a field, so `explore` adds one. If the model failed that, the finding would count as a defect of Lookback.

@@ -33,9 +33,9 @@ pub(crate) fn join(later: &mut Value, earlier: &Value) {
         return;
     };
     for (name, lists) in [
-        ("Responses", Lists::Concatenate),
-        ("ConsumedCapacity", Lists::SumByTable),
-        ("ItemCollectionMetrics", Lists::KeepLaterOfCollection),
+        ("Responses", ListMerge::Concatenate),
+        ("ConsumedCapacity", ListMerge::SumByTable),
+        ("ItemCollectionMetrics", ListMerge::KeepLaterOfCollection),
     ] {
         if let Some(part) = earlier.get(name) {
             add(later.entry(name).or_insert(Value::Null), part, lists);
@@ -45,7 +45,7 @@ pub(crate) fn join(later: &mut Value, earlier: &Value) {
 
 /// How the lists within one member of two responses are merged.
 #[derive(Clone, Copy)]
-enum Lists {
+enum ListMerge {
     Concatenate,
     /// Elements with the same `TableName` are added up.
     SumByTable,
@@ -54,7 +54,7 @@ enum Lists {
 }
 
 /// Merges `part` into `sum` recursively. Numbers are added, and where both have a string, that of `sum` stays.
-fn add(sum: &mut Value, part: &Value, lists: Lists) {
+fn add(sum: &mut Value, part: &Value, lists: ListMerge) {
     match (sum, part) {
         (sum @ Value::Null, _) => sum.clone_from(part),
         (sum @ Value::Number(_), Value::Number(part)) => {
@@ -74,15 +74,15 @@ fn add(sum: &mut Value, part: &Value, lists: Lists) {
     }
 }
 
-fn add_element(list: &mut Vec<Value>, element: &Value, lists: Lists) {
+fn add_element(list: &mut Vec<Value>, element: &Value, lists: ListMerge) {
     let has_same = |member: &str, other: &Value| other.get(member) == element.get(member);
     match lists {
-        Lists::Concatenate => list.push(element.clone()),
-        Lists::SumByTable => match list.iter_mut().find(|it| has_same("TableName", it)) {
+        ListMerge::Concatenate => list.push(element.clone()),
+        ListMerge::SumByTable => match list.iter_mut().find(|it| has_same("TableName", it)) {
             Some(of_same_table) => add(of_same_table, element, lists),
             None => list.push(element.clone()),
         },
-        Lists::KeepLaterOfCollection => {
+        ListMerge::KeepLaterOfCollection => {
             if !list.iter().any(|it| has_same("ItemCollectionKey", it)) {
                 list.push(element.clone());
             }

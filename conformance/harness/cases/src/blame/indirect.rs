@@ -9,9 +9,9 @@ use crate::bind::Bindings;
 use crate::equality::{are_equal, has};
 use crate::finding::{Blamed, Findings, Insight};
 use crate::json::Json;
-use crate::judge::wrong::{Compared, Found};
+use crate::judge::wrong::{ComparedItems, FoundItem};
 use crate::program::{Action, Program};
-use crate::transcript::writes::Effect;
+use crate::transcript::writes::KeyEffect;
 use crate::transcript::{Source, State, Transcript};
 
 /// The items or records that an earlier step has read from a copy or an export.
@@ -71,8 +71,8 @@ fn is_right(transcript: &Transcript, source: &Source, key: &Value) -> bool {
                 transcript.effect(*state, key),
                 item(transcript, *state, key),
             ) {
-                (Effect::Item(written), Some(shown)) => are_equal(Some(written), shown),
-                (effect, shown) => *effect == Effect::Absent && shown == Some(None),
+                (KeyEffect::Item(written), Some(shown)) => are_equal(Some(written), shown),
+                (effect, shown) => *effect == KeyEffect::Absent && shown == Some(None),
             }
         })
 }
@@ -104,12 +104,12 @@ pub fn beside_earlier_reads(
     transcript: &Transcript,
     arn: &str,
     reads: &[EarlierRead<'_>],
-    compared: &Compared,
+    compared: &ComparedItems,
     blames: &mut [Blamed],
 ) -> Option<Insight> {
     let (source, mut insight) = (transcript.source_of_export(arn)?, None);
     let wrongs = compared.wrongs.iter().zip(blames);
-    for (wrong, blamed) in wrongs.filter(|(it, _)| it.found != Found::Failure) {
+    for (wrong, blamed) in wrongs.filter(|(it, _)| it.found != FoundItem::Failure) {
         let is_known = is_right(transcript, source, &wrong.key);
         let mut reads = reads.iter();
         *blamed = match reads.find(|it| it.differs(transcript, &wrong.key) == Some(true)) {

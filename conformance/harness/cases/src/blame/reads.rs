@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::of_live_table;
 use crate::finding::Blamed;
-use crate::judge::wrong::{Compared, Found, Wrong};
+use crate::judge::wrong::{ComparedItems, FoundItem, Wrong};
 use crate::transcript::{State, Transcript};
 
 /// The stand-ins, the cheapest first.
@@ -22,7 +22,7 @@ pub enum StandIn {
 pub struct Repeated<'a> {
     /// The table that was read; `None` if the transcript does not know it.
     pub state: Option<State>,
-    found: &'a [Compared],
+    found: &'a [ComparedItems],
     /// Whether a wrong item cannot have come with the items of the copy, so that [`StandIn::Refilled`] can explain it.
     is_of_read_alone: fn(&Wrong) -> bool,
     tried_count: usize,
@@ -33,7 +33,7 @@ pub struct Repeated<'a> {
 impl<'a> Repeated<'a> {
     pub fn new(
         state: Option<State>,
-        found: &'a [Compared],
+        found: &'a [ComparedItems],
         is_of_read_alone: fn(&Wrong) -> bool,
     ) -> Self {
         Self {
@@ -51,7 +51,7 @@ impl<'a> Repeated<'a> {
 
     fn can_explain(&self, stand_in: StandIn, wrong: &Wrong) -> bool {
         match stand_in {
-            StandIn::Source => wrong.found == Found::Failure,
+            StandIn::Source => wrong.found == FoundItem::Failure,
             StandIn::Twin => true,
             StandIn::Refilled => (self.is_of_read_alone)(wrong),
         }
@@ -81,7 +81,7 @@ impl<'a> Repeated<'a> {
     }
 
     /// Notes what was wrong in a stand-in.
-    pub fn note(&mut self, stand_in: StandIn, live: &[Compared]) {
+    pub fn note(&mut self, stand_in: StandIn, live: &[ComparedItems]) {
         let shown = self.found.iter().flat_map(|compared| {
             let live = live.iter().filter(|it| it.place == compared.place);
             let mut by_key = BTreeMap::<_, Vec<_>>::new();

@@ -12,11 +12,11 @@ use super::explains;
 use crate::equality::{are_equal, canonical_item};
 use crate::finding::{Aspect, Blamed, Findings, Insight, Place, Read, StepId, StepKind, Wanted};
 use crate::judge::generated::{format_brief, mismatch};
-use crate::judge::wrong::{Compared, Wrong};
+use crate::judge::wrong::{ComparedItems, Wrong};
 use crate::transcript::control::Control;
 use crate::transcript::readings::Lack;
 use crate::transcript::readings::Reading;
-use crate::transcript::writes::Effect;
+use crate::transcript::writes::KeyEffect;
 use crate::transcript::{State, Transcript};
 
 /// One time that a path has had a state: the reading before, and the two after.
@@ -81,11 +81,11 @@ impl<'t> Handover<'t> {
         }
         // A write that takes effect late is a defect of the live table, and so is what was wrong before.
         let may_be_of_write = match transcript.effect(self.state, key) {
-            Effect::Item(item) => {
+            KeyEffect::Item(item) => {
                 are_equal(Some(item), after) || explains(Some(item), after, before)
             }
-            Effect::Absent => after.is_none(),
-            Effect::SomeItem | Effect::Misanswered | Effect::Unknown => after.is_some(),
+            KeyEffect::Absent => after.is_none(),
+            KeyEffect::SomeItem | KeyEffect::Misanswered | KeyEffect::Unknown => after.is_some(),
         };
         (!may_be_of_write).then_some([before, after])
     }
@@ -129,9 +129,9 @@ pub fn changes(transcript: &Transcript) -> Vec<Findings> {
             Place::Read(Read::default()),
             handover.controls[0].items().count(),
         );
-        let compared = Compared {
+        let compared = ComparedItems {
             aspect: Aspect::Source,
-            ..Compared::new(place, wrongs.collect(), count, 0)
+            ..ComparedItems::new(place, wrongs.collect(), count, 0)
         };
         let operation = handover.step.operation();
         let step = StepId {

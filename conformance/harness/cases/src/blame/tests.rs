@@ -8,7 +8,7 @@ use lookback_client::{Answer, RawAnswer, Request};
 use serde_json::json;
 
 use super::reads::{Repeated, StandIn};
-use super::trace::{Subject, blames};
+use super::trace::{BlamedRead, blames};
 use super::*;
 use crate::finding::Blamed::{LiveTable, MisansweredWrite, Path, Step as Own, Unjudged};
 use crate::judge::listed::{ListedItems, compare_records};
@@ -29,7 +29,7 @@ fn items(text: &str) -> Vec<Value> {
     items.collect()
 }
 
-pub(crate) fn compared(expected: &str, found: &str) -> Compared {
+pub(crate) fn compared(expected: &str, found: &str) -> ComparedItems {
     let text = r#"{"title": "t", "clauses": ["X-1"], "tables": {"t": {}}, "steps": [{"call": "ListTables"}]}"#;
     let case = crate::case::load::parse("own/a", "a.json", text).unwrap();
     let (are, contain, lack) = (items(expected).into(), Value::Null, Value::Null);
@@ -151,9 +151,9 @@ impl Run {
 
     fn blames(&self, name: &str, expected: &str, found: &str) -> Result<Vec<Blamed>, Lack> {
         let subject = if name == "export" {
-            Subject::Export(name)
+            BlamedRead::Export(name)
         } else {
-            Subject::Table(name)
+            BlamedRead::Table(name)
         };
         let items = Items::Listed(items(expected));
         blames(&self.0, subject, &compared(expected, found), Some(&items))
@@ -368,7 +368,7 @@ fn a_record_has_to_tell_how_the_live_table_changed() {
         let period = json!({ "TableArn": "t", "IncrementalExportSpecification": { "ExportFromTime": 5, "ExportToTime": 20 } });
         let run = run.call("ExportTableToPointInTime", period).shows("t", end);
         let compared = compare_records(&of_a("a1", "a2"), Some(&found));
-        let blames = blames(&run.0, Subject::Export("export"), &compared, None);
+        let blames = blames(&run.0, BlamedRead::Export("export"), &compared, None);
         assert_eq!(blames.unwrap(), expected, "{end}; {found}");
     }
 }

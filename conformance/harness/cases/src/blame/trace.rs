@@ -7,15 +7,15 @@ use serde_json::Value;
 use super::{explains, of_live_table, source};
 use crate::equality::{are_equal, differing_names};
 use crate::finding::{Blamed, Got, Mismatch, RecoveryPath};
-use crate::judge::wrong::{Compared, Found, Wrong, fails_alike};
+use crate::judge::wrong::{ComparedItems, FoundItem, Wrong, fails_alike};
 use crate::transcript::control::Control;
 use crate::transcript::readings::Lack;
-use crate::transcript::writes::Effect;
+use crate::transcript::writes::KeyEffect;
 use crate::transcript::{Items, Source, State, Transcript};
 
 /// What a step has read.
 #[derive(Clone, Copy, Debug)]
-pub enum Subject<'a> {
+pub enum BlamedRead<'a> {
     /// A table, by Scan.
     Table(&'a str),
     /// An export, by its ARN.
@@ -25,16 +25,16 @@ pub enum Subject<'a> {
 /// Whose fault each wrong item is. [`Blamed::Step`] is the subject's own: that of its path, or of the live table that it is.
 pub fn blames(
     transcript: &Transcript,
-    subject: Subject<'_>,
-    compared: &Compared,
+    subject: BlamedRead<'_>,
+    compared: &ComparedItems,
     expected: Option<&Items>,
 ) -> Result<Vec<Blamed>, Lack> {
     let (state, source) = match subject {
-        Subject::Table(name) => {
+        BlamedRead::Table(name) => {
             let state = transcript.state_of(name);
             (state, state.and_then(|it| transcript.source_of(it)))
         }
-        Subject::Export(arn) => (None, transcript.source_of_export(arn)),
+        BlamedRead::Export(arn) => (None, transcript.source_of_export(arn)),
     };
     // Where an import has brought nothing at all, a few items in a live table settle the matter.
     if let Some((state, source)) = state.zip(source)
@@ -53,13 +53,13 @@ pub fn blames(
     let own = source.map_or(Blamed::LiveTable, |it| Blamed::Path(it.path));
     let blames = compared.wrongs.iter().map(|wrong| {
         let blamed = match (subject, state, source) {
-            (_, Some(state), _) => tracer.table(state, Symptom::of(wrong))?,
+            (_, Some(state), _) => tracer.table(state, ItemSymptom::of(wrong))?,
             // No live table explains a file that cannot be read.
-            (Subject::Export(_), ..) if wrong.found == Found::Failure => own,
+            (BlamedRead::Export(_), ..) if wrong.found == FoundItem::Failure => own,
             (_, _, Some(source)) if source.path == RecoveryPath::Incremental => {
                 tracer.record(source, wrong)?
             }
-            (_, _, Some(source)) => tracer.source(source, None, Symptom::of(wrong))?,
+            (_, _, Some(source)) => tracer.source(source, None, ItemSymptom::of(wrong))?,
             _ => Blamed::Unjudged,
         };
         Ok(if blamed == own { Blamed::Step } else { blamed })
@@ -73,7 +73,7 @@ fn is_upload(source: &Source) -> bool {
 
 /// One item as a table or an export has it wrong.
 #[derive(Clone, Copy)]
-struct Symptom<'a> {
+struct ItemSymptom<'a> {
     key: &'a Value,
     expected: Option<&'a Value>,
     /// Empty if it is missing.
@@ -83,11 +83,11 @@ struct Symptom<'a> {
     failure: Option<&'a Got>,
 }
 
-impl<'a> Symptom<'a> {
+impl<'a> ItemSymptom<'a> {
     fn of(wrong: &'a Wrong) -> Self {
         Self {
             is_repeated: wrong.mismatch == Mismatch::Repeated,
-            failure: (wrong.found == Found::Failure).then_some(&wrong.got),
+            failure: (wrong.found == FoundItem::Failure).then_some(&wrong.got),
             ..Self::new(
                 &wrong.key,
                 wrong.expected.items().first(),
@@ -116,7 +116,7 @@ struct Tracer<'t> {
 
 impl<'t> Tracer<'t> {
     /// Whose fault it is that a table shows a symptom in a state.
-    fn table(&mut self, state: State, it: Symptom<'_>) -> Result<Blamed, Lack> {
+    fn table(&mut self, state: State, it: ItemSymptom<'_>) -> Result<Blamed, Lack> {
         let transcript = self.transcript;
         if let Some(blamed) = source::changer(transcript, state, it.key)? {
             return Ok(blamed);
@@ -160,7 +160,7 @@ impl<'t> Tracer<'t> {
     }
 
     /// Who is blamed if expiry explains why a copy that was never written to differs from its source.
-    fn expiry(&mut self, state: State, it: Symptom<'_>) -> Result<Option<Blamed>, Lack> {
+    fn expiry(&mut self, state: State, it: ItemSymptom<'_>) -> Result<Option<Blamed>, Lack> {
         let transcript = self.transcript;
         let name = transcript
             .table(state)
@@ -186,7 +186,7 @@ impl<'t> Tracer<'t> {
         }) else {
             return Ok(None);
         };
-        let cause = Symptom::new(it.key, it.expected, as_list(Some(item)));
+        let cause = ItemSymptom::new(it.key, it.expected, as_list(Some(item)));
         self.table(earlier, cause).map(Some)
     }
 
@@ -195,7 +195,7 @@ impl<'t> Tracer<'t> {
         &mut self,
         source: &'t Source,
         copy: Option<State>,
-        it: Symptom<'_>,
+        it: ItemSymptom<'_>,
     ) -> Result<Blamed, Lack> {
         if !self.transcript.is_ambiguous(source) {
             return self.nearest_source(source, &source.states, copy, it);
@@ -203,9 +203,9 @@ impl<'t> Tracer<'t> {
         // The case means a table whose writes agree with what it expects of this key. All of those have to lead to the same blame.
         let is_wanted = it.expected.is_some() || it.found.is_empty();
         let agrees = |state: &State| match self.transcript.effect(*state, it.key) {
-            Effect::Absent => !is_wanted,
-            Effect::Item(_) | Effect::SomeItem => is_wanted,
-            Effect::Misanswered | Effect::Unknown => true,
+            KeyEffect::Absent => !is_wanted,
+            KeyEffect::Item(_) | KeyEffect::SomeItem => is_wanted,
+            KeyEffect::Misanswered | KeyEffect::Unknown => true,
         };
         let is_open = it.key.is_null() || !source.states.iter().any(agrees);
         let mut blames = Vec::new();
@@ -224,7 +224,7 @@ impl<'t> Tracer<'t> {
         source: &Source,
         states: &'t [State],
         copy: Option<State>,
-        it: Symptom<'_>,
+        it: ItemSymptom<'_>,
     ) -> Result<Blamed, Lack> {
         let Some((state, control)) = self.nearest(states)? else {
             return Ok(Blamed::Unjudged);
@@ -242,7 +242,7 @@ impl<'t> Tracer<'t> {
         };
         let [_, image] = source.filter.images([None, live]);
         let is_shown = explains(it.expected, it.found.first(), image.as_ref());
-        let it = Symptom::new(it.key, it.expected, as_list(live));
+        let it = ItemSymptom::new(it.key, it.expected, as_list(live));
         self.passed_on(source, Some(is_shown), state, it)
     }
 
@@ -264,10 +264,10 @@ impl<'t> Tracer<'t> {
         let sides = [(expected_old, found[0], old), (expected_new, found[1], new)];
         // A missing or an extra image is no missing or extra record.
         let is_shown = match (&wrong.expected, &wrong.found, wrong.mismatch) {
-            (_, Found::Nothing, _) => is_unchanged,
+            (_, FoundItem::Nothing, _) => is_unchanged,
             (.., Mismatch::Repeated) => false,
             (.., Mismatch::Extra) if is_unchanged => false,
-            (Found::Nothing, ..) => sides.iter().all(|it| explains(None, it.1, it.2)),
+            (FoundItem::Nothing, ..) => sides.iter().all(|it| explains(None, it.1, it.2)),
             _ => {
                 let mut wrong = sides.iter().filter(|it| !are_equal(it.0, it.1)).peekable();
                 wrong.peek().is_some() && wrong.all(|it| explains(it.0, it.1, it.2))
@@ -282,11 +282,11 @@ impl<'t> Tracer<'t> {
         }
         // The table was wrong at the end of the period, or else at its start.
         let (state, expected, live) = match wrong.expected {
-            Found::Nothing => (end, before, after),
+            FoundItem::Nothing => (end, before, after),
             _ if are_equal(expected_new, new) => (start, expected_old, before),
             _ => (end, expected_new, after),
         };
-        let it = Symptom::new(&wrong.key, expected, as_list(live));
+        let it = ItemSymptom::new(&wrong.key, expected, as_list(live));
         self.passed_on(source, Some(is_shown), state, it)
     }
 
@@ -296,7 +296,7 @@ impl<'t> Tracer<'t> {
         source: &Source,
         is_shown: Option<bool>,
         state: State,
-        it: Symptom<'_>,
+        it: ItemSymptom<'_>,
     ) -> Result<Blamed, Lack> {
         Ok(match is_shown {
             Some(true) if self.transcript.reads_first => self.table(state, it)?,
@@ -307,7 +307,7 @@ impl<'t> Tracer<'t> {
     }
 
     /// Who is blamed if the source has come to show a symptom after its control was read, and perhaps before the path got it.
-    fn later(&self, state: State, it: Symptom<'_>) -> Result<Option<Blamed>, Lack> {
+    fn later(&self, state: State, it: ItemSymptom<'_>) -> Result<Option<Blamed>, Lack> {
         if self.transcript.is_unsettled(state) {
             return Err(Lack::Reading(state));
         }
@@ -325,7 +325,7 @@ impl<'t> Tracer<'t> {
         &self,
         control: Option<&Control>,
         copy: Option<State>,
-        it: Symptom<'_>,
+        it: ItemSymptom<'_>,
     ) -> Result<Option<bool>, Lack> {
         let Some(control) = control else {
             return Ok(None);

@@ -23,13 +23,13 @@ use crate::words::plain_names;
 
 /// How one case is known to fail: each entry, by its text in a file, with its maximum count.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(from = "Written", into = "Written")]
+#[serde(from = "CountsByText", into = "CountsByText")]
 pub struct KnownDifferences(BTreeMap<String, (Entry, u64)>);
 
-type Written = BTreeMap<String, u64>;
+type CountsByText = BTreeMap<String, u64>;
 
-impl From<Written> for KnownDifferences {
-    fn from(written: Written) -> Self {
+impl From<CountsByText> for KnownDifferences {
+    fn from(written: CountsByText) -> Self {
         let entries = written.into_iter();
         Self(BTreeMap::from_iter(entries.map(|(text, count)| {
             let entry = Entry::read(&text);
@@ -38,7 +38,7 @@ impl From<Written> for KnownDifferences {
     }
 }
 
-impl From<KnownDifferences> for Written {
+impl From<KnownDifferences> for CountsByText {
     fn from(known: KnownDifferences) -> Self {
         Self::from_iter(known.0.into_iter().map(|(text, (_, count))| (text, count)))
     }
@@ -46,7 +46,7 @@ impl From<KnownDifferences> for Written {
 
 impl PartialEq for KnownDifferences {
     fn eq(&self, other: &Self) -> bool {
-        Written::from(self.clone()) == Written::from(other.clone())
+        CountsByText::from(self.clone()) == CountsByText::from(other.clone())
     }
 }
 

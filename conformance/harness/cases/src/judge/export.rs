@@ -8,8 +8,8 @@ use lookback_protocol::value::Item;
 use lookback_traffic::dataset::{Contents, Key, Schema};
 
 use super::allowed_versions::AllowedVersions;
-use super::generated::{Tally, item_json, item_name, mismatch, repetition};
-use super::wrong::{Compared, Found};
+use super::generated::{WrongItemTally, item_json, item_name, mismatch, repetition};
+use super::wrong::{ComparedItems, FoundItem};
 use crate::finding::{Got, Mismatch, Read, Wanted};
 use crate::pattern::difference::shortened;
 
@@ -22,7 +22,7 @@ pub struct ExportCheck {
     period: Option<ExportPeriod>,
     allowed_versions: AllowedVersions,
     exported_keys: BTreeSet<Key>,
-    tally: Tally,
+    tally: WrongItemTally,
 }
 
 /// The time span that an incremental export covers.
@@ -53,7 +53,7 @@ impl ExportCheck {
             period,
             allowed_versions,
             exported_keys: BTreeSet::new(),
-            tally: Tally::default(),
+            tally: WrongItemTally::default(),
         }
     }
 
@@ -114,16 +114,16 @@ impl ExportCheck {
         Ok(())
     }
 
-    fn images(&self, (old, new): (Option<&Item>, Option<&Item>)) -> Found {
+    fn images(&self, (old, new): (Option<&Item>, Option<&Item>)) -> FoundItem {
         let (old, new) = (old.map(item_json), new.map(item_json));
         match self.period {
-            None => Found::Items(new.into_iter().collect()),
-            Some(_) => Found::Record { old, new },
+            None => FoundItem::Items(new.into_iter().collect()),
+            Some(_) => FoundItem::Record { old, new },
         }
     }
 
     /// `unreadable` describes the lines and files that could not be parsed.
-    pub fn finish<'a>(mut self, unreadable: impl Iterator<Item = &'a str>) -> Compared {
+    pub fn finish<'a>(mut self, unreadable: impl Iterator<Item = &'a str>) -> ComparedItems {
         self.allowed_versions
             .accept_legal_absences(&mut self.contents);
         for why in unreadable {
@@ -150,7 +150,7 @@ impl ExportCheck {
                     format!("a record of {}", item_name(&self.schema, key)),
                     Got::Nothing,
                 );
-                let sides = [self.images((before(key), after)), Found::Nothing];
+                let sides = [self.images((before(key), after)), FoundItem::Nothing];
                 self.tally
                     .add(&self.schema, key, Mismatch::Missing, sides, words);
             }

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::long_values::beside;
-use super::wrong::{Compared, Found, Wrong};
+use super::wrong::{ComparedItems, FoundItem, Wrong};
 use crate::finding::{Got, Mismatch, Place, Read, Wanted};
 use crate::json::Json;
 use crate::pattern::difference::shortened;
@@ -25,15 +25,15 @@ const PLAIN_CHARS_MAX: usize = 600;
 
 /// The wrong items of one read, each with its key.
 #[derive(Default)]
-pub struct Tally(Vec<(Option<Key>, Wrong)>);
+pub struct WrongItemTally(Vec<(Option<Key>, Wrong)>);
 
-impl Tally {
+impl WrongItemTally {
     pub fn add(
         &mut self,
         schema: &Schema,
         key: &Key,
         mismatch: Mismatch,
-        [expected, found]: [Found; 2],
+        [expected, found]: [FoundItem; 2],
         (wanted, got): (String, Got),
     ) {
         let wrong = Wrong {
@@ -50,10 +50,10 @@ impl Tally {
         self.0.push((None, Wrong::of_read(mismatch, wanted, got)));
     }
 
-    pub fn finish(mut self, read: Read, expected_count: usize) -> Compared {
+    pub fn finish(mut self, read: Read, expected_count: usize) -> ComparedItems {
         self.0.sort_by(|(one, _), (other, _)| one.cmp(other));
         let wrongs = self.0.into_iter().map(|(_, wrong)| wrong).collect();
-        Compared::new(Place::Read(read), wrongs, expected_count, 0)
+        ComparedItems::new(Place::Read(read), wrongs, expected_count, 0)
     }
 }
 
@@ -104,7 +104,7 @@ pub struct Comparison<'a> {
     is_aborted: bool,
     /// The requests of the read, each with the keys that it looks up.
     requests: Vec<(Request, Vec<&'a Key>)>,
-    pub tally: Tally,
+    pub tally: WrongItemTally,
     /// If set, items are collected here instead of being compared.
     pub collected: Option<Vec<(Key, AnswerItem)>>,
 }
@@ -123,7 +123,7 @@ impl<'a> Comparison<'a> {
             expected,
             is_aborted: false,
             requests: Vec::new(),
-            tally: Tally::default(),
+            tally: WrongItemTally::default(),
             collected: None,
         }
     }
@@ -168,7 +168,7 @@ impl<'a> Comparison<'a> {
                 let got = Got::Words(format!("{}: {why}", format_brief(found())));
                 let mut wrong =
                     Wrong::of_read(Mismatch::Unreadable, Wanted::words("a valid item"), got);
-                wrong.found = Found::Items(vec![found().clone()]);
+                wrong.found = FoundItem::Items(vec![found().clone()]);
                 self.tally.0.push((None, wrong));
                 return None;
             }
@@ -190,7 +190,7 @@ impl<'a> Comparison<'a> {
             .chain(was_returned.then(|| repetition(&item_label())))
         {
             let sides = [expected.map(item_json), Some(found().clone())];
-            let sides = sides.map(|it| Found::Items(Vec::from_iter(it)));
+            let sides = sides.map(|it| FoundItem::Items(Vec::from_iter(it)));
             self.tally.add(self.schema, &key, mismatch, sides, words);
         }
         Some(item)
@@ -207,14 +207,14 @@ impl<'a> Comparison<'a> {
     }
 
     /// Counts the items that were never returned.
-    pub fn finish(mut self, read: Read) -> Compared {
+    pub fn finish(mut self, read: Read) -> ComparedItems {
         let unreturned = self
             .expected
             .iter()
             .filter(|(_, (_, was_returned))| !was_returned);
         for (key, _) in unreturned.filter(|_| !self.is_aborted) {
             let words = (item_name(self.schema, key), Got::Nothing);
-            let sides = [Found::Nothing, Found::Nothing];
+            let sides = [FoundItem::Nothing, FoundItem::Nothing];
             self.tally
                 .add(self.schema, key, Mismatch::Missing, sides, words);
         }

@@ -9,7 +9,7 @@ use lookback_traffic::story::{WrongKeys, explain};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::wrong::Compared;
+use super::wrong::ComparedItems;
 use crate::case::ExportStep;
 use crate::finding::{Blamed, Finding, Insight, Mismatch, Place, Read, RecoveryPath};
 use crate::json::Json;
@@ -62,7 +62,7 @@ pub fn of_failure(finding: &Finding, answer: &Answer) -> Option<Insight> {
 }
 
 /// Whether an export without a file manifest has returned items that may be another's.
-pub fn of_neighbours(export: &Value, compared: &Compared) -> Option<Insight> {
+pub fn of_neighbours(export: &Value, compared: &ComparedItems) -> Option<Insight> {
     let has_manifest = export.text("files_text").is_some();
     let folder = export.text("folder").unwrap_or_default();
     let mut keys = export.list("data").iter().filter_map(|it| it.text("key"));
@@ -75,7 +75,7 @@ pub fn of_neighbours(export: &Value, compared: &Compared) -> Option<Insight> {
 pub fn of_fixed_scenario(
     note: Option<&str>,
     list: Option<&[Value]>,
-    compared: &Compared,
+    compared: &ComparedItems,
     blames: &[Blamed],
 ) -> Option<Insight> {
     let leading = blames.iter().min();
@@ -154,7 +154,11 @@ pub fn of_joined(program: &Program, step: &ExportStep) -> Option<Insight> {
 }
 
 /// What the wrong items of a dataset that lead the report have in common.
-pub fn of_generated(dataset: &Dataset, compared: &Compared, blames: &[Blamed]) -> Option<Insight> {
+pub fn of_generated(
+    dataset: &Dataset,
+    compared: &ComparedItems,
+    blames: &[Blamed],
+) -> Option<Insight> {
     // Other reads return only a part of the items.
     let is_whole = compared.place == Place::Read(Read::default()) && !compared.is_aborted;
     let (schema, leading) = (dataset.schema(), blames.iter().min().filter(|_| is_whole)?);

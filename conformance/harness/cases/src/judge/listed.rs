@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::generated::{first_change, format_brief};
-use super::wrong::{Compared, Found, Wrong};
+use super::wrong::{ComparedItems, FoundItem, Wrong};
 use crate::bind::records;
 use crate::equality;
 use crate::finding::{Got, Mismatch, Place, Wanted, checksum};
@@ -37,33 +37,33 @@ struct Unmatched {
 }
 
 /// What a list consists of.
-struct Element {
+struct ListElement {
     noun: &'static str,
     /// Describes the first thing that differs between two elements, of which the label names the expected one.
     describe_change: fn(&Value, &Value, &str) -> (String, String),
-    as_found: fn(Value) -> Found,
+    as_found: fn(Value) -> FoundItem,
     /// Pointers to the items that make up an element.
     parts: &'static [&'static str],
 }
 
-const ITEM: Element = Element {
+const ITEM: ListElement = ListElement {
     noun: "item",
     describe_change: item_change,
-    as_found: |it| Found::Items(vec![it]),
+    as_found: |it| FoundItem::Items(vec![it]),
     parts: &[""],
 };
 
-const RECORD: Element = Element {
+const RECORD: ListElement = ListElement {
     noun: "record",
     describe_change: record_change,
-    as_found: |record| Found::Record {
+    as_found: |record| FoundItem::Record {
         old: record.get("old").cloned(),
         new: record.get("new").cloned(),
     },
     parts: &["/keys", "/old", "/new"],
 };
 
-impl Element {
+impl ListElement {
     /// An expected element that is missing, or else the words for its `change` and what was found instead.
     fn lacking(
         &self,
@@ -81,7 +81,7 @@ impl Element {
                 .map_or(Mismatch::Missing, |_| Mismatch::Changed),
             key,
             expected: (self.as_found)(expected),
-            found: found.map_or(Found::Nothing, self.as_found),
+            found: found.map_or(FoundItem::Nothing, self.as_found),
             wanted: Wanted::Words(wanted.unwrap_or(label)),
             got: got.map_or(Got::Nothing, Got::Words),
             checksums,
@@ -116,7 +116,7 @@ impl ListedItems {
         self.are.as_array().or(self.contain.as_array())
     }
 
-    pub fn compare(&self, program: &Program, items: &[Value]) -> Compared {
+    pub fn compare(&self, program: &Program, items: &[Value]) -> ComparedItems {
         let schemas = LazyCell::new(|| key_schemas(program));
         let key = |item: &Value| key_of(&schemas, item);
         let all_items = LazyCell::new(|| match items.len() {
@@ -170,30 +170,30 @@ impl ListedItems {
                 wrongs.push(Wrong {
                     mismatch: Mismatch::Extra,
                     key: key(first),
-                    expected: Found::Nothing,
+                    expected: FoundItem::Nothing,
                     checksums: vec![checksum("", &expected, &shown(first))],
                     wanted: Wanted::Words(expected),
                     got: Got::Words(format!("the item {}", format_brief(&key(first)))),
-                    found: Found::Items(found),
+                    found: FoundItem::Items(found),
                 });
             }
         }
         let expected_count = self.expected().map_or(0, Vec::len);
-        Compared::new(WHOLE, wrongs, expected_count, items.len())
+        ComparedItems::new(WHOLE, wrongs, expected_count, items.len())
     }
 }
 
 /// The result of a Scan that failed.
-pub fn unread(wanted: Wanted, got: Got) -> Compared {
+pub fn unread(wanted: Wanted, got: Got) -> ComparedItems {
     let wrongs = vec![Wrong::of_read(Mismatch::Unreadable, wanted, got)];
-    Compared {
+    ComparedItems {
         is_aborted: true,
-        ..Compared::new(WHOLE, wrongs, 0, 0)
+        ..ComparedItems::new(WHOLE, wrongs, 0, 0)
     }
 }
 
 /// Compares the records of an incremental export with the list `changes`.
-pub fn compare_records(expected: &Value, found: Option<&Value>) -> Compared {
+pub fn compare_records(expected: &Value, found: Option<&Value>) -> ComparedItems {
     let keyed = |it: Difference, value: Value| Unmatched {
         key: value.get("keys").cloned().unwrap_or_default(),
         value,
@@ -210,12 +210,12 @@ pub fn compare_records(expected: &Value, found: Option<&Value>) -> Compared {
     let wrongs = pair_by_key(&RECORD, missing, extra.collect(), read);
     let expected_count = expected.as_array().map_or(0, Vec::len);
     let place = Place::Member("/records".to_owned());
-    Compared::new(place, wrongs, expected_count, read.len())
+    ComparedItems::new(place, wrongs, expected_count, read.len())
 }
 
 /// Reports a missing and an extra element with the same key as one changed element.
 fn pair_by_key(
-    element: &Element,
+    element: &ListElement,
     missing: impl Iterator<Item = Unmatched>,
     extra: Vec<Unmatched>,
     read: &[Value],
@@ -244,7 +244,7 @@ fn pair_by_key(
             got: Got::Words(format!("the {noun} {}{suffix}", format_brief(&found.key))),
             checksums: vec![found.checksum],
             key: found.key,
-            expected: Found::Nothing,
+            expected: FoundItem::Nothing,
             found: (element.as_found)(found.value),
         }));
     }

@@ -6,11 +6,11 @@ use serde_json::{Map, Value};
 
 use super::elements::wrong_places;
 use super::generated::format_brief;
-use super::wrong::{Compared, Found, Wrong};
+use super::wrong::{ComparedItems, FoundItem, Wrong};
 use crate::equality::{differing_names, key_text};
 use crate::finding::{Damage, Got, Mismatch, Wanted, WrongPart};
 
-impl Compared {
+impl ComparedItems {
     /// The parts of some of this read's wrong items.
     pub(super) fn parts<'w>(&self, wrongs: impl Iterator<Item = &'w Wrong>) -> Arc<[WrongPart]> {
         let is_lack = |it: &Wrong| matches!(it.mismatch, Mismatch::Missing | Mismatch::Unreadable);
@@ -44,14 +44,14 @@ impl Wrong {
             (Mismatch::Misordered, ..) => vec![self.part(None, &["order"])],
             (Mismatch::Repeated, ..) => vec![self.part(key, &["once"])],
             // One pattern of `lack` can rule out several items.
-            (Mismatch::Extra, _, Found::Items(items)) => {
+            (Mismatch::Extra, _, FoundItem::Items(items)) => {
                 let keys = items.iter().map(|it| self.key_of(it));
                 keys.map(|it| self.part(Some(&it), &[])).collect()
             }
-            (_, Found::Items(expected), Found::Items(found)) => {
+            (_, FoundItem::Items(expected), FoundItem::Items(found)) => {
                 self.of_item("item", expected.first(), found.first())
             }
-            (_, Found::Record { .. }, Found::Record { .. }) => {
+            (_, FoundItem::Record { .. }, FoundItem::Record { .. }) => {
                 let images = self.expected.images().into_iter().zip(self.found.images());
                 let named = ["OldImage", "NewImage"].into_iter().zip(images);
                 named

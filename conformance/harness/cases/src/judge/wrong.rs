@@ -16,8 +16,8 @@ pub struct Wrong {
     pub mismatch: Mismatch,
     /// Its key attributes, or all that is known of it. Null if the whole read went wrong.
     pub key: Value,
-    pub expected: Found,
-    pub found: Found,
+    pub expected: FoundItem,
+    pub found: FoundItem,
     pub wanted: Wanted,
     pub got: Got,
     /// For a listed item, what identifies it in expectations.
@@ -26,7 +26,7 @@ pub struct Wrong {
 
 /// What a case expects of an item, or what came back in its place.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Found {
+pub enum FoundItem {
     Nothing,
     /// One item, or all that a list `lack` rules out.
     Items(Vec<Value>),
@@ -39,7 +39,7 @@ pub enum Found {
     Failure,
 }
 
-impl Found {
+impl FoundItem {
     pub fn items(&self) -> &[Value] {
         match self {
             Self::Items(items) => items,
@@ -62,8 +62,8 @@ impl Wrong {
         Self {
             mismatch,
             key: Value::Null,
-            expected: Found::Nothing,
-            found: Found::Failure,
+            expected: FoundItem::Nothing,
+            found: FoundItem::Failure,
             wanted,
             got,
             checksums: Vec::new(),
@@ -85,20 +85,20 @@ impl Wrong {
     pub fn is_like(&self, other: &Self) -> bool {
         let is_same_found = match (&self.found, &other.found) {
             // A wrong value may be another at each read.
-            (Found::Items(own), Found::Items(others))
+            (FoundItem::Items(own), FoundItem::Items(others))
                 if let ([expected], [own], [found]) =
                     (self.expected.items(), &own[..], &others[..]) =>
             {
                 let of_other = other.expected.items().first().unwrap_or(expected);
                 differing_names(Some(expected), own).eq(differing_names(Some(of_other), found))
             }
-            (Found::Items(own), Found::Items(others)) => {
+            (FoundItem::Items(own), FoundItem::Items(others)) => {
                 own.len() == others.len()
                     && own
                         .iter()
                         .all(|it| others.iter().any(|other| items_equal(it, other)))
             }
-            (Found::Failure, Found::Failure) => fails_alike(&self.got, &other.got),
+            (FoundItem::Failure, FoundItem::Failure) => fails_alike(&self.got, &other.got),
             (own, others) => own == others,
         };
         self.mismatch == other.mismatch && items_equal(&self.key, &other.key) && is_same_found
@@ -115,7 +115,7 @@ pub fn fails_alike(one: &Got, other: &Got) -> bool {
 
 /// The result of comparing one read, or one export, with the expected items.
 #[derive(Clone, Debug)]
-pub struct Compared {
+pub struct ComparedItems {
     /// [`Place::Read`] for generated items, and a pointer for listed ones.
     pub place: Place,
     pub aspect: Aspect,
@@ -129,7 +129,7 @@ pub struct Compared {
     pub is_aborted: bool,
 }
 
-impl Compared {
+impl ComparedItems {
     /// A difference in a response, as a read with one wrong item.
     pub fn of_response(finding: &Finding) -> Self {
         let mut wrong = Wrong::of_read(
@@ -138,7 +138,7 @@ impl Compared {
             finding.got.clone(),
         );
         if !finding.got.is_error() {
-            wrong.found = Found::Items(vec![json!(finding.got)]);
+            wrong.found = FoundItem::Items(vec![json!(finding.got)]);
         }
         Self::new(finding.place.clone(), vec![wrong], 0, 0)
     }
@@ -243,7 +243,7 @@ impl Compared {
         let count = |mismatch| {
             let alike = wrongs.iter().filter(|it| it.mismatch == mismatch);
             let items = alike.flat_map(|it| match &it.found {
-                Found::Items(items) => items.as_slice(),
+                FoundItem::Items(items) => items.as_slice(),
                 _ => std::slice::from_ref(&it.key),
             });
             BTreeSet::from_iter(items.map(Value::to_string)).len()

@@ -36,11 +36,11 @@ pub struct Twin {
 pub struct Recipe {
     /// What is put first.
     pub items: Vec<Value>,
-    pub history: Vec<Event>,
+    pub history: Vec<TwinEvent>,
 }
 
 #[derive(Debug)]
-pub enum Event {
+pub enum TwinEvent {
     /// It is already addressed to the twin.
     Write(Request),
     Expiry(Expiry),
@@ -150,13 +150,13 @@ impl Transcript {
                 // Another table may be the reason for a rejection.
                 if write.is_accepted || !is_shared {
                     let addressed = addressed_to(&write.request, &table.name, name, is_shared);
-                    recipe.history.extend(addressed.map(Event::Write));
+                    recipe.history.extend(addressed.map(TwinEvent::Write));
                 }
             }
             written_count = written_count.max(self.write_count(state));
             recipe
                 .history
-                .extend(self.expiry_in(state).map(Event::Expiry));
+                .extend(self.expiry_in(state).map(TwinEvent::Expiry));
         }
         Some(recipe)
     }

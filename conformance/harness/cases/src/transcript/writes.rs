@@ -18,7 +18,7 @@ pub fn writes_items(operation: &str) -> bool {
 
 /// What a key has to hold after a write.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Effect {
+pub enum KeyEffect {
     Item(Value),
     SomeItem,
     Absent,
@@ -29,7 +29,7 @@ pub enum Effect {
 }
 
 #[derive(Debug)]
-pub(super) struct Write {
+pub(super) struct TranscribedWrite {
     pub request: Arc<Request>,
     pub is_accepted: bool,
     is_misanswered: bool,
@@ -37,10 +37,10 @@ pub(super) struct Write {
 
 /// All that has filled one table.
 #[derive(Debug, Default)]
-pub(super) struct Writes {
+pub(super) struct TableWrites {
     /// For an imported table, what the case expects it to hold before its first write.
     pub imported: Option<Arc<Items>>,
-    pub list: Vec<Write>,
+    pub list: Vec<TranscribedWrite>,
     /// Parsed when it is first needed, and kept up to date from then on.
     by_key: OnceLock<ByKey>,
 }
@@ -48,13 +48,13 @@ pub(super) struct Writes {
 /// Effects, each with the number of its write. An import has the number 0.
 #[derive(Debug, Default)]
 struct ByKey {
-    known: BTreeMap<Canonical, (Value, Vec<(usize, Effect)>)>,
-    of_any_key: Vec<(usize, Effect)>,
+    known: BTreeMap<Canonical, (Value, Vec<(usize, KeyEffect)>)>,
+    of_any_key: Vec<(usize, KeyEffect)>,
 }
 
 impl Table {
     pub(super) fn note_write(&mut self, request: &Arc<Request>, is_accepted: bool) {
-        let write = Write {
+        let write = TranscribedWrite {
             request: request.clone(),
             is_accepted,
             is_misanswered: false,
@@ -84,7 +84,7 @@ impl Table {
         self.writes.by_key.get_or_init(|| {
             let (names, mut all) = (self.key_names(), ByKey::default());
             for item in self.writes.imported.iter().flat_map(|it| it.to_vec()) {
-                all.add(key_of(&names, &item), 0, Effect::Item(item));
+                all.add(key_of(&names, &item), 0, KeyEffect::Item(item));
             }
             for (number, write) in (1..).zip(&self.writes.list) {
                 all.add_write(&self.name, &names, number, write);
@@ -95,7 +95,13 @@ impl Table {
 }
 
 impl ByKey {
-    fn add_write(&mut self, table: &str, names: &[String], number: usize, write: &Write) {
+    fn add_write(
+        &mut self,
+        table: &str,
+        names: &[String],
+        number: usize,
+        write: &TranscribedWrite,
+    ) {
         if !write.is_accepted && !write.is_misanswered {
             return;
         }
@@ -103,11 +109,11 @@ impl ByKey {
         let input = without_statements(&input).unwrap_or(input);
         let parts = item_writes(&write.request.operation, &input);
         let unless_misanswered = |effect| match write.is_misanswered {
-            true => Effect::Misanswered,
+            true => KeyEffect::Misanswered,
             false => effect,
         };
         if parts.is_empty() {
-            self.add(None, number, unless_misanswered(Effect::Unknown));
+            self.add(None, number, unless_misanswered(KeyEffect::Unknown));
         }
         for part in parts.iter().filter(|it| table_name(it.table) == table) {
             if let Some((key, effect)) = key_of(names, part.item_or_key).zip(effect_of(part)) {
@@ -116,15 +122,15 @@ impl ByKey {
         }
     }
 
-    fn add(&mut self, key: Option<Value>, number: usize, effect: Effect) {
+    fn add(&mut self, key: Option<Value>, number: usize, effect: KeyEffect) {
         let Some(key) = key else {
             return self.of_any_key.push((number, effect));
         };
         let entry = self.known.entry(canonical_item(&key));
         let (_, effects) = entry.or_insert((key, Vec::new()));
         // An update builds on what the wrong response has left.
-        let follows_misanswered = matches!(effects.last(), Some((_, Effect::Misanswered)));
-        if !(follows_misanswered && effect == Effect::SomeItem) {
+        let follows_misanswered = matches!(effects.last(), Some((_, KeyEffect::Misanswered)));
+        if !(follows_misanswered && effect == KeyEffect::SomeItem) {
             effects.push((number, effect));
         }
     }
@@ -149,7 +155,7 @@ impl Transcript {
     }
 
     /// The last effect on a key in its own table, and the number of that write.
-    pub(super) fn last_write(&self, state: State, key: &Value) -> Option<&(usize, Effect)> {
+    pub(super) fn last_write(&self, state: State, key: &Value) -> Option<&(usize, KeyEffect)> {
         let table = self.table(state)?;
         let (all, key) = (table.by_key(), canonical_key(&table.key_names(), key));
         let own = key.and_then(|it| all.known.get(&it));
@@ -167,7 +173,7 @@ impl Transcript {
     }
 
     /// What a key has to hold in a state, by the writes to its table and to the tables that this one is a copy of.
-    pub fn effect(&self, state: State, key: &Value) -> &Effect {
+    pub fn effect(&self, state: State, key: &Value) -> &KeyEffect {
         let knows_start = self
             .table(state)
             .is_some_and(|it| it.writes.imported.is_some());
@@ -175,9 +181,9 @@ impl Transcript {
             (Some((_, effect)), _) => effect,
             (None, Some(source)) if !knows_start => match source.states.as_slice() {
                 [original] => self.effect(*original, key),
-                _ => &Effect::Unknown,
+                _ => &KeyEffect::Unknown,
             },
-            (None, _) => &Effect::Absent,
+            (None, _) => &KeyEffect::Absent,
         }
     }
 
@@ -187,8 +193,8 @@ impl Transcript {
         writes.any(|it| it.is_misanswered)
             && match key {
                 Value::Null => (self.keys(state, &Vec::new).values())
-                    .any(|it| *self.effect(state, it) == Effect::Misanswered),
-                key => *self.effect(state, key) == Effect::Misanswered,
+                    .any(|it| *self.effect(state, it) == KeyEffect::Misanswered),
+                key => *self.effect(state, key) == KeyEffect::Misanswered,
             }
     }
 
@@ -207,7 +213,7 @@ impl Transcript {
             let write_count = self.write_count(state);
             let present = all.known.iter().filter(|(_, (_, effects))| {
                 let last = effects.iter().rfind(|(number, _)| *number <= write_count);
-                last.is_some_and(|(_, effect)| *effect != Effect::Absent)
+                last.is_some_and(|(_, effect)| *effect != KeyEffect::Absent)
             });
             return present.map(|(id, it)| (id.clone(), it.0.clone())).collect();
         }
@@ -218,17 +224,17 @@ impl Transcript {
             let listed = listed().into_iter().filter_map(|it| key_of(&names, &it));
             keys.extend(listed.map(|it| (canonical_item(&it), it)));
         }
-        keys.retain(|_, key| *self.effect(state, key) != Effect::Absent);
+        keys.retain(|_, key| *self.effect(state, key) != KeyEffect::Absent);
         keys
     }
 }
 
 /// What a write that succeeds leaves under its key. `None` if it only checks a condition.
-fn effect_of(write: &ItemWrite<'_>) -> Option<Effect> {
+fn effect_of(write: &ItemWrite<'_>) -> Option<KeyEffect> {
     match write.kind {
-        WriteKind::Put => Some(Effect::Item(write.item_or_key.clone())),
-        WriteKind::Update => Some(Effect::SomeItem),
-        WriteKind::Delete => Some(Effect::Absent),
+        WriteKind::Put => Some(KeyEffect::Item(write.item_or_key.clone())),
+        WriteKind::Update => Some(KeyEffect::SomeItem),
+        WriteKind::Delete => Some(KeyEffect::Absent),
         WriteKind::Check => None,
     }
 }

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::operation::{Name, Number, Writers};
 use crate::state::backups::{Backup, BackupKind};
-use crate::state::jobs::Job;
+use crate::state::jobs::StartedJob;
 use crate::step::{body, call, full_name, variable, variable_name};
 use crate::time::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, POLL_S_MAX};
 use crate::{Api, Known, Machine, Path};
@@ -70,7 +70,7 @@ impl Machine {
         self.label_recovery_steps(Path::Backup, "backup", "BACKUP-CREATE-008");
         self.send_with_writers(request, writers);
         self.state.may_take(CHANGE_S_MAX);
-        self.state.jobs.push(Job::Backup(number));
+        self.state.jobs.push(StartedJob::Backup(number));
     }
 
     /// Polls a backup until it is available.

@@ -7,9 +7,9 @@
 use lookback_cases::json::Json;
 use serde_json::{Value, json};
 
-use crate::definition::{Definition, GLOBAL_INDEXES, Index};
+use crate::definition::{Definition, GLOBAL_INDEXES, IndexDefinition};
 use crate::operation::Name;
-use crate::state::tables::Table;
+use crate::state::tables::TableFacts;
 use crate::step::{body, call, full_name, merged, without_nulls};
 use crate::time::DESCRIPTION_STALE_S;
 use crate::{Api, Machine};
@@ -91,7 +91,7 @@ impl SettingRead {
     }
 }
 
-fn reads_of_settings(table: &Table) -> Vec<SettingRead> {
+fn reads_of_settings(table: &TableFacts) -> Vec<SettingRead> {
     let mut reads = Vec::new();
     for (field, value) in table.requested.fields("") {
         reads.extend(read_of_field(field, value));
@@ -160,7 +160,7 @@ fn matches_only_if(is_on: bool, pattern: Value) -> Value {
 }
 
 /// One read for the keys and the projection of an index, and one for its capacity if it has any.
-fn reads_of_index(definition: &Definition, index: &Index) -> Vec<SettingRead> {
+fn reads_of_index(definition: &Definition, index: &IndexDefinition) -> Vec<SettingRead> {
     let (clause, field) = if index.is_local {
         ("TABLE-008", "LocalSecondaryIndexes")
     } else {
@@ -184,7 +184,7 @@ fn reads_of_index(definition: &Definition, index: &Index) -> Vec<SettingRead> {
 }
 
 /// One read for each global index that the table lacks, if it may have had one and deleted it.
-fn reads_of_absent_indexes(table: &Table) -> Vec<SettingRead> {
+fn reads_of_absent_indexes(table: &TableFacts) -> Vec<SettingRead> {
     if table.reshaped_s.is_none() || !table.shape.is_complete {
         return Vec::new();
     }
@@ -202,7 +202,7 @@ fn reads_of_absent_indexes(table: &Table) -> Vec<SettingRead> {
     reads
 }
 
-fn read_of_tags(table: &Table) -> Option<SettingRead> {
+fn read_of_tags(table: &TableFacts) -> Option<SettingRead> {
     let tags = table.requested.get("Tags")?;
     // A service may leave out an empty list. The pattern `{}` matches any tag.
     let pattern = if tags.list("").is_empty() {
@@ -217,7 +217,7 @@ fn read_of_tags(table: &Table) -> Option<SettingRead> {
     })
 }
 
-fn read_of_time_to_live(table: &Table) -> Option<SettingRead> {
+fn read_of_time_to_live(table: &TableFacts) -> Option<SettingRead> {
     let requested = table.requested.get("TimeToLiveSpecification")?;
     let description = if requested.at("Enabled") == true {
         json!({ "AttributeName": requested.at("AttributeName") })
@@ -231,7 +231,7 @@ fn read_of_time_to_live(table: &Table) -> Option<SettingRead> {
     })
 }
 
-fn read_of_recovery(table: &Table) -> Option<SettingRead> {
+fn read_of_recovery(table: &TableFacts) -> Option<SettingRead> {
     let requested = table.requested.get("PointInTimeRecoverySpecification")?;
     let description = without_nulls(json!({
         "PointInTimeRecoveryStatus": if table.window.is_some() { "ENABLED" } else { "DISABLED" },

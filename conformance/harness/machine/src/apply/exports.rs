@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 use super::ItemsCheck;
 use super::retries::Token;
 use crate::contents::ExpectedRead;
-use crate::object::Format;
-use crate::operation::{Export, Number, Period, Scope, Writers};
+use crate::object::ImportFormat;
+use crate::operation::{Export, ExportScope, IncrementalPeriod, Number, Writers};
 use crate::state::exports::Exported;
-use crate::state::jobs::Job;
+use crate::state::jobs::StartedJob;
 use crate::state::tokens::{SentExport, SentKind};
 use crate::step::{
     BUCKET, body, call, merged, read_export_files, variable, variable_name, without_nulls,
@@ -51,7 +51,7 @@ impl Machine {
         self.about_export(export);
         self.origin.idle_fields = self.state.idle_filter_fields(self.state.export(number));
         self.send_with_writers(request, writers);
-        self.state.jobs.push(Job::Export(number));
+        self.state.jobs.push(StartedJob::Export(number));
         if export.is_open_ended {
             // The service chooses the end of the period. Wait, so that the next write is certain to fall after it.
             self.wait(BAND_S);
@@ -77,7 +77,7 @@ impl Machine {
         let options = export.options;
         let definition = self.state.existing(export.table).definition();
         let format = match export.format {
-            Format::Json => options.unless_omitted(Format::Json.name()),
+            ImportFormat::Json => options.unless_omitted(ImportFormat::Json.name()),
             other => Some(other.name()),
         };
         let common = json!({
@@ -90,12 +90,12 @@ impl Machine {
             "ClientToken": options.unless_omitted(&token.text),
         });
         let of_scope = match export.scope {
-            Scope::Present => json!({ "ExportType": options.if_stated("FULL_EXPORT") }),
-            Scope::Instant(instant) => json!({
+            ExportScope::Present => json!({ "ExportType": options.if_stated("FULL_EXPORT") }),
+            ExportScope::Instant(instant) => json!({
                 "ExportType": options.if_stated("FULL_EXPORT"),
                 "ExportTime": variable("instant", instant),
             }),
-            Scope::Period(period) => json!({
+            ExportScope::Period(period) => json!({
                 "ExportType": "INCREMENTAL_EXPORT",
                 "IncrementalExportSpecification": incremental_specification(export, period),
             }),
@@ -159,7 +159,7 @@ impl Machine {
     }
 }
 
-fn incremental_specification(export: Export, period: Period) -> Value {
+fn incremental_specification(export: Export, period: IncrementalPeriod) -> Value {
     let view = if period.has_old_images {
         export.options.if_stated("NEW_AND_OLD_IMAGES")
     } else {

@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 
 use super::NO_CLAUSE;
 use crate::definition::Definition;
-use crate::operation::Restart;
-use crate::options::Options;
+use crate::operation::RestartOperation;
+use crate::options::RequestOptions;
 use crate::step::{call, call_on_table, full_name};
 use crate::time::{CHANGE_S_MAX, DESCRIPTION_STALE_S, JOB_S_MAX};
 use crate::{Api, Feature, Machine};
@@ -76,7 +76,7 @@ impl Machine {
     }
 
     /// Stops and starts the service. With a `load`, clients write to an extra table until the service stops.
-    pub fn restart(&mut self, restart: &Restart) {
+    pub fn restart(&mut self, restart: &RestartOperation) {
         let mut input = RestartInput {
             keeps: None,
             load: None,
@@ -102,7 +102,7 @@ impl Machine {
 
     /// Creates a table that no later operation uses, such as one whose items are not known.
     pub fn create_table_outside_state(&mut self, table: &str, definition: &Definition) {
-        let input = definition.input(table, Options::default());
+        let input = definition.input(table, RequestOptions::default());
         self.label_next_steps("new table", "TABLE-001");
         self.send(call(Api::CreateTable, input));
         self.await_table(table, "ACTIVE", CHANGE_S_MAX);

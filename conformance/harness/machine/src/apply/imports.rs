@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use super::NO_CLAUSE;
 use super::retries::Token;
-use crate::object::{Encoding, Format, Object};
-use crate::operation::{Files, Import, Location, Number};
-use crate::state::jobs::Job;
+use crate::object::{ImportEncoding, ImportFormat, Object};
+use crate::operation::{Import, ImportFiles, Location, Number};
+use crate::state::jobs::StartedJob;
 use crate::state::tables::Shape;
 use crate::state::tokens::{SentImport, SentKind};
 use crate::step::{
@@ -28,7 +28,7 @@ const SEVERAL_PARTS: &str =
 impl Machine {
     pub fn upload(&mut self, object: &Object) {
         // A running import may or may not see the new object.
-        self.await_jobs_if(|job| matches!(job, Job::Import { .. }));
+        self.await_jobs_if(|job| matches!(job, StartedJob::Import { .. }));
         self.use_bucket();
         self.label_next_steps("upload", NO_CLAUSE);
         self.push(Action::Put(object.step()));
@@ -64,7 +64,7 @@ impl Machine {
             polls.push(self.check_of_completion(number, &location));
         }
         let table = self.new_table(target, import.name, Shape::of(&import.definition));
-        self.state.jobs.push(Job::Import {
+        self.state.jobs.push(StartedJob::Import {
             table,
             contents: imported.contents,
             polls,
@@ -89,13 +89,13 @@ impl Machine {
     }
 
     /// Returns the location of an import's objects, and sets the subject and clause of the import's steps.
-    pub(super) fn locate_and_label(&mut self, files: &Files) -> Location {
+    pub(super) fn locate_and_label(&mut self, files: &ImportFiles) -> Location {
         match files {
-            Files::Uploaded(location) => {
+            ImportFiles::Uploaded(location) => {
                 self.about_import_of(location);
                 location.clone()
             }
-            Files::OfExport(number) => self.locate_export(*number),
+            ImportFiles::OfExport(number) => self.locate_export(*number),
         }
     }
 
@@ -110,10 +110,10 @@ impl Machine {
             return;
         }
         let clause = match encoding.format {
-            Format::Json => "IMPORT-030",
-            Format::Ion => "IMPORT-031",
-            Format::Csv if self.has_quoted_cells(location) => "IMPORT-053",
-            Format::Csv => "IMPORT-033",
+            ImportFormat::Json => "IMPORT-030",
+            ImportFormat::Ion => "IMPORT-031",
+            ImportFormat::Csv if self.has_quoted_cells(location) => "IMPORT-053",
+            ImportFormat::Csv => "IMPORT-033",
         };
         let subject = format!("import of {}", encoding.format.name());
         self.label_recovery_steps(Path::Import, &subject, clause);
@@ -141,13 +141,13 @@ impl Machine {
 
         let subject = format!("import of an export as {}", format.name());
         let clause = match format {
-            Format::Ion => "IMPORT-031",
+            ImportFormat::Ion => "IMPORT-031",
             _ => "IMPORT-028",
         };
         self.label_recovery_steps(Path::Import, &subject, clause);
         Location {
             prefix: variable("folder", number) + "/data/",
-            encoding: Encoding::new(format, Some(Compress::Gzip)),
+            encoding: ImportEncoding::new(format, Some(Compress::Gzip)),
         }
     }
 }

@@ -4,7 +4,7 @@
 
 use crate::contents::TableContents;
 use crate::operation::{Name, Number};
-use crate::state::jobs::{Job, NewTable};
+use crate::state::jobs::{NewTable, StartedJob};
 use crate::state::tables::Shape;
 use crate::step::full_name;
 use crate::time::JOB_S_MAX;
@@ -39,7 +39,7 @@ impl Machine {
     }
 
     /// Waits for all jobs if one of them is in the way.
-    pub fn await_jobs_if(&mut self, is_in_the_way: impl Fn(&Job) -> bool) {
+    pub fn await_jobs_if(&mut self, is_in_the_way: impl Fn(&StartedJob) -> bool) {
         if self.state.jobs.iter().any(is_in_the_way) {
             self.await_jobs();
         }
@@ -47,7 +47,7 @@ impl Machine {
 
     /// Waits for all jobs if this backup is still being taken.
     pub fn await_jobs_if_taking(&mut self, backup: Number) {
-        self.await_jobs_if(|job| matches!(job, Job::Backup(number) if *number == backup));
+        self.await_jobs_if(|job| matches!(job, StartedJob::Backup(number) if *number == backup));
     }
 
     /// Waits for all jobs in the order in which they started, and compares the result of each.
@@ -61,17 +61,17 @@ impl Machine {
                 };
             }
             match job {
-                Job::Backup(number) => self.await_backup(number),
-                Job::Export(number) => {
+                StartedJob::Backup(number) => self.await_backup(number),
+                StartedJob::Export(number) => {
                     self.state.may_take(JOB_S_MAX);
                     self.read_export(number);
                 }
-                Job::Restore { table, snapshot } => {
+                StartedJob::Restore { table, snapshot } => {
                     let copy = table.full_name.clone();
                     self.await_and_compare_table(table, self.state.contents(snapshot));
                     self.check_settings_of_copy(&copy);
                 }
-                Job::Import {
+                StartedJob::Import {
                     table,
                     contents,
                     polls,

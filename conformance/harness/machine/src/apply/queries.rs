@@ -13,9 +13,9 @@ use serde_json::{Value, json};
 use crate::attribute::Attribute;
 use crate::canonical::canonical;
 use crate::contents::TableContents;
-use crate::definition::{Definition, Index, Projection};
+use crate::definition::{Definition, IndexDefinition, Projection};
 use crate::random::Random;
-use crate::selection::{Expressions, Selection, resolved};
+use crate::selection::{Expressions, ReadExpressions, resolved};
 use crate::step::{merged, pages_of_items};
 use crate::{Api, Item, Known, Machine};
 
@@ -33,7 +33,7 @@ impl Machine {
         &mut self,
         table: &str,
         definition: &Definition,
-        index: &Index,
+        index: &IndexDefinition,
         entries: &TableContents,
     ) {
         let mut chooser = Chooser {
@@ -66,7 +66,7 @@ impl Machine {
 /// A Query or a Scan, and the items that it goes through.
 struct PagedRead<'a> {
     operation: Api,
-    selection: Selection,
+    selection: ReadExpressions,
     has_projection: bool,
     /// Its field ScanIndexForward.
     is_forward: Option<bool>,
@@ -124,7 +124,7 @@ impl Chooser {
     fn read<'a>(
         &mut self,
         definition: &Definition,
-        index: &Index,
+        index: &IndexDefinition,
         items: &[&'a Item],
     ) -> PagedRead<'a> {
         // A drawn expression may name any attribute, so the index has to project all.
@@ -141,7 +141,7 @@ impl Chooser {
         loop {
             let mut read = PagedRead {
                 operation: Api::Scan,
-                selection: Selection::any(&mut self.rng, expressions, &keys),
+                selection: ReadExpressions::any(&mut self.rng, expressions, &keys),
                 has_projection: expressions.has_projection,
                 is_forward: None,
                 items: items.to_vec(),
@@ -158,7 +158,11 @@ impl Chooser {
     }
 
     /// Turns a Scan into a Query of one of its partitions.
-    fn narrow_to_query<'a>(&mut self, scan: PagedRead<'a>, index: &Index) -> PagedRead<'a> {
+    fn narrow_to_query<'a>(
+        &mut self,
+        scan: PagedRead<'a>,
+        index: &IndexDefinition,
+    ) -> PagedRead<'a> {
         let key_name = index.keys.first().known("the key of an index").name;
         let sort_key = index.keys.get(1).copied();
         let partition = self.large_partition(&scan.items, key_name, sort_key);
@@ -224,7 +228,7 @@ impl Chooser {
     }
 
     /// The fields of the request that have no expression. Those that it leaves out are null.
-    fn options(&mut self, index: &Index, read: &PagedRead<'_>) -> Value {
+    fn options(&mut self, index: &IndexDefinition, read: &PagedRead<'_>) -> Value {
         let valid_select = if read.has_projection {
             "SPECIFIC_ATTRIBUTES"
         } else if index.projection == Projection::All && self.rng.one_in(2) {

@@ -11,8 +11,8 @@ use super::queries::QUERIED_MAX;
 use crate::attribute::Scalar;
 use crate::canonical::{canonical, number};
 use crate::contents::{ExpectedRead, TableContents};
-use crate::definition::{Definition, Index};
-use crate::history::Interval;
+use crate::definition::{Definition, IndexDefinition};
+use crate::history::ReadInterval;
 use crate::operation::Name;
 use crate::step::{body, full_name, get_item, pages_of_items, scan};
 use crate::time::{BAND_S, INDEX_WITHIN_S};
@@ -53,7 +53,7 @@ impl Machine {
         let table = self.state.existing(name);
         let definition = table.definition().clone();
         let contents = table.history.present();
-        let last_minute = Interval::around(self.state.now.s_min, BAND_S);
+        let last_minute = ReadInterval::around(self.state.now.s_min, BAND_S);
         let index_reads = if table.history.during(last_minute).is_certain() {
             IndexReads::ScanAndQuery
         } else {
@@ -210,7 +210,7 @@ fn partition_of<'a>(member: &Item, items: &[&'a Item], definition: &Definition) 
 }
 
 /// Whether an item has a value that the key of an index cannot have. An index that is created later leaves such an item out.
-fn has_invalid_key_for(index: &Index, contents: &TableContents) -> bool {
+fn has_invalid_key_for(index: &IndexDefinition, contents: &TableContents) -> bool {
     let mut items = contents.possible_items();
     items.any(|item| !index.keys.iter().all(|key| key.admits(item)))
 }

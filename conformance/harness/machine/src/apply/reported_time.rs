@@ -14,12 +14,12 @@ use lookback_cases::program::{Action, Call};
 use serde_json::{Value, json};
 
 use crate::attribute::{Scalar, with_attributes};
-use crate::operation::{Name, Operation, Source};
+use crate::operation::{Name, Operation, RestoreSource};
 use crate::step::{
     NOW, body, call_on_table, define, full_name, get_item, pages_of_items, variable, variable_name,
 };
 use crate::time::{BAND_S, INSTANT_S};
-use crate::write::{ItemAction, Write};
+use crate::write::{ItemAction, ItemWrite};
 use crate::{Api, Item, Machine, Path};
 
 /// The clause of the two comparisons. No other step has it, so it identifies them.
@@ -62,7 +62,7 @@ impl Machine {
             key,
             number,
         };
-        self.apply(&Operation::restore(Source::Latest(name)), None);
+        self.apply(&Operation::restore(RestoreSource::Latest(name)), None);
         self.await_jobs();
 
         self.check_copy_is_not_newer(&restored);
@@ -71,7 +71,7 @@ impl Machine {
 
     fn put_with_time(&mut self, name: Name, key: &Item, time: &str) {
         let item = with_attributes(key, [("written_s", Scalar::N.value(time))]);
-        self.write(&Write::single(name, ItemAction::Put(item)));
+        self.write(&ItemWrite::single(name, ItemAction::Put(item)));
     }
 
     /// Asserts that the copy has no write later than the latest restorable time that the service reports now.

@@ -6,9 +6,9 @@ use lookback_cases::program::Call;
 use serde_json::json;
 
 use crate::definition::Definition;
-use crate::operation::{Name, Number, Overrides, Source, Writers};
-use crate::options::Options;
-use crate::state::jobs::Job;
+use crate::operation::{Name, Number, Overrides, RestoreSource, Writers};
+use crate::options::RequestOptions;
+use crate::state::jobs::StartedJob;
 use crate::state::tables::{Shape, Snapshot};
 use crate::step::{call, full_name, merged, status, variable};
 use crate::{Api, Feature, Machine, Path};
@@ -28,7 +28,7 @@ impl Machine {
     /// only compared. `writers` are writes to send concurrently with the request.
     pub fn restore(
         &mut self,
-        source: Source,
+        source: RestoreSource,
         name: Option<Name>,
         overrides: &Overrides,
         writers: Option<&Writers>,
@@ -37,11 +37,11 @@ impl Machine {
         let options = overrides.options;
         // Each of these also labels the next steps, with the path and the clause that says which items the copy has to hold.
         let mut restore = match source {
-            Source::Backup(number) => self.restore_of_backup(number, &target),
-            Source::Instant { table, instant } => {
+            RestoreSource::Backup(number) => self.restore_of_backup(number, &target),
+            RestoreSource::Instant { table, instant } => {
                 self.restore_of_time(table, Some(instant), &target, options)
             }
-            Source::Latest(table) => self.restore_of_time(table, None, &target, options),
+            RestoreSource::Latest(table) => self.restore_of_time(table, None, &target, options),
         };
         let inherited = restore.shape.definition.clone();
         restore.apply_overrides(overrides);
@@ -53,7 +53,7 @@ impl Machine {
 
         let table = self.new_table(target, name, restore.shape);
         let mut request = restore.request;
-        if let Source::Backup(_) = source {
+        if let RestoreSource::Backup(_) = source {
             request = self.retried_as_restore(request, name);
             // `new_table` has copied the current clause into `table`, for the later comparison of the items. So changing it now affects
             // only the request, whose clause says that a restore returns the description of the new table.
@@ -61,7 +61,9 @@ impl Machine {
         }
         self.send_with_writers(request, writers);
         let snapshot = restore.snapshot;
-        self.state.jobs.push(Job::Restore { table, snapshot });
+        self.state
+            .jobs
+            .push(StartedJob::Restore { table, snapshot });
     }
 
     /// The JSON pointers of the *idle* overrides, which may ask for nothing but what the copy would inherit from its source anyway. A
@@ -124,7 +126,7 @@ impl Machine {
         table: Name,
         instant: Option<Number>,
         target: &str,
-        options: Options,
+        options: RequestOptions,
     ) -> Restore {
         // `number_count` counts the unique names generated so far. It serves here to vary the request without a random draw.
         let source = if self.has(Feature::Arns) && self.number_count.is_multiple_of(ARN_INTERVAL) {

@@ -9,11 +9,11 @@ use lookback_cases::program::Call;
 use serde_json::json;
 
 use super::NO_CLAUSE;
-use crate::object::Format;
+use crate::object::ImportFormat;
 use crate::operation::{Export, Number};
 use crate::state::tokens::{RepeatableRequest, SentExport, SentImport, SentKind, TokenStatus};
 use crate::step::{body, call, call_on_table, error, full_name, merged, no_such_table, variable};
-use crate::write::{ItemAction, Write};
+use crate::write::{ItemAction, ItemWrite};
 use crate::{Api, Feature, Known, Machine};
 
 /// The first word in the subject of each step that sends a request again while its token may still be known. `goal::reached` recognises
@@ -102,7 +102,7 @@ impl Machine {
     }
 
     /// Resends a transaction whose token is still valid. It must succeed or fail as it did the first time, and have no further effect.
-    fn repeat_known_transaction(&mut self, write: &Write, request: Call) {
+    fn repeat_known_transaction(&mut self, write: &ItemWrite, request: Call) {
         let subject = subject_of_repeated("transaction");
         if write.fails_its_condition() {
             self.send_rejected(request, &subject, "ITEM-014");
@@ -113,7 +113,7 @@ impl Machine {
     }
 
     /// Resends a transaction whose token has expired. It must take effect a second time.
-    fn repeat_expired_transaction(&mut self, write: &Write, token: String) {
+    fn repeat_expired_transaction(&mut self, write: &ItemWrite, token: String) {
         let token = self.renewed_token(token);
         self.write_with_token(write, token);
         // The write has labelled its step as an ordinary one, but here it tests the rule about tokens.
@@ -193,7 +193,7 @@ impl Machine {
     }
 
     /// The same write without a condition, and with its last change replaced: a deletion by a put, and anything else by a deletion.
-    fn with_other_last_change(&self, mut write: Write) -> Write {
+    fn with_other_last_change(&self, mut write: ItemWrite) -> ItemWrite {
         write.condition = None;
         let last = write.changes.last_mut().known("a change");
         let definition = self.state.existing(last.table).definition();
@@ -207,10 +207,10 @@ impl Machine {
 
     /// Changes the format of an export request if the token's number is even and the program has another format, and otherwise its prefix.
     fn other_export(&self, mut request: Call, export: Export, token: Number) -> Call {
-        let other_format = if export.format == Format::Ion {
-            Some(Format::Json)
+        let other_format = if export.format == ImportFormat::Ion {
+            Some(ImportFormat::Json)
         } else {
-            self.has(Feature::IonExports).then_some(Format::Ion)
+            self.has(Feature::IonExports).then_some(ImportFormat::Ion)
         };
         let change = match other_format {
             Some(format) if token.is_multiple_of(2) => json!({ "ExportFormat": format.name() }),

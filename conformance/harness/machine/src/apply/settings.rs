@@ -8,7 +8,7 @@ use lookback_cases::program::Call;
 use serde_json::{Value, json};
 
 use super::NOT_READY_ERRORS;
-use crate::definition::{Definition, Index, attribute_definitions};
+use crate::definition::{Definition, IndexDefinition, attribute_definitions};
 use crate::operation::{Name, Setting, Writers};
 use crate::state::tables::Shape;
 use crate::state::window::Window;
@@ -183,7 +183,7 @@ impl Machine {
     fn toggle_index(
         &mut self,
         name: Name,
-        index: &Index,
+        index: &IndexDefinition,
         defines_only_own_keys: bool,
         writers: Option<&Writers>,
     ) {
@@ -227,7 +227,7 @@ struct IndexChange {
 }
 
 /// Removes a global index from the expected shape of a table, and returns the change that asks the service to do the same.
-fn remove_index(shape: &mut Shape, index: &Index) -> IndexChange {
+fn remove_index(shape: &mut Shape, index: &IndexDefinition) -> IndexChange {
     shape.definition.indexes.retain(|it| it.name != index.name);
     IndexChange {
         fields: json!({ "GlobalSecondaryIndexUpdates": [{ "Delete": { "IndexName": index.name } }] }),
@@ -236,7 +236,11 @@ fn remove_index(shape: &mut Shape, index: &Index) -> IndexChange {
 }
 
 /// Adds a global index to the expected shape of a table, and returns the change that asks the service to do the same.
-fn add_index(shape: &mut Shape, index: &Index, defines_only_own_keys: bool) -> IndexChange {
+fn add_index(
+    shape: &mut Shape,
+    index: &IndexDefinition,
+    defines_only_own_keys: bool,
+) -> IndexChange {
     shape.definition.indexes.push(index.clone());
     shape.indexed.extend(&index.keys);
     let defined = if defines_only_own_keys {

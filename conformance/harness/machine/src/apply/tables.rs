@@ -12,12 +12,12 @@ use super::NOT_READY_ERRORS;
 use crate::attribute::{Scalar, with_attributes};
 use crate::contents::TableContents;
 use crate::definition::Definition;
-use crate::history::Interval;
+use crate::history::ReadInterval;
 use crate::operation::{Name, Writers};
-use crate::options::Options;
+use crate::options::RequestOptions;
 use crate::state::backups::{Backup, BackupKind};
-use crate::state::jobs::Job;
-use crate::state::tables::{Shape, Snapshot, Table};
+use crate::state::jobs::StartedJob;
+use crate::state::tables::{Shape, Snapshot, TableFacts};
 use crate::step::{
     NOW, body, call, call_on_table, define, full_name, merged, no_such_table, seconds_after,
     status, variable, variable_name,
@@ -45,7 +45,7 @@ impl Machine {
         &mut self,
         name: Name,
         definition: &Definition,
-        options: Options,
+        options: RequestOptions,
         fields: &Value,
     ) {
         let input = merged(definition.input(&full_name(name), options), fields.clone());
@@ -71,7 +71,7 @@ impl Machine {
         let previous_deletion_s = self.state.previous_deletion_s(table);
         let has_had_indexes = table.reshaped_s.is_some() || !table.definition().indexes.is_empty();
         // Only a backup is known to survive if its table is deleted right after the request, so wait if any other job is running.
-        self.await_jobs_if(|job| !matches!(job, Job::Backup(_)));
+        self.await_jobs_if(|job| !matches!(job, StartedJob::Backup(_)));
         let since = previous_deletion_s.map(|deleted_s| self.define_time_after(deleted_s));
 
         let deleted = self.state.now;
@@ -128,7 +128,7 @@ impl Machine {
         };
         let snapshot = Snapshot {
             table: self.state.position(name),
-            interval: Interval::END,
+            interval: ReadInterval::END,
         };
         Some(Backup {
             snapshot,
@@ -179,11 +179,11 @@ impl Machine {
 
 /// The requests that create, write to and delete a namesake of `table`. The namesake has the same key schema, has point-in-time recovery
 /// if `table` does, and gets a different item under one of `table`'s keys.
-fn requests_for_namesake(table: &Table, may_be_unsupported: bool) -> Vec<Call> {
+fn requests_for_namesake(table: &TableFacts, may_be_unsupported: bool) -> Vec<Call> {
     let name = full_name(table.name);
     let poll = |until| call_on_table(Api::DescribeTable, &name).until(until, CHANGE_S_MAX);
 
-    let input = Definition::of(&table.definition().keys).input(&name, Options::default());
+    let input = Definition::of(&table.definition().keys).input(&name, RequestOptions::default());
     let mut create = call(Api::CreateTable, input);
     if may_be_unsupported {
         create = create

@@ -13,7 +13,7 @@ use crate::canonical::{KeyId, key_id};
 use crate::operation::{Name, Writers};
 use crate::state::tokens::SentKind;
 use crate::step::{body, full_name, get_item, variable, variable_name};
-use crate::write::{Edit, ItemAction, RACED, Route, Write};
+use crate::write::{AttributeEdit, ItemAction, ItemWrite, RACED, Route};
 use crate::{Item, Known, Machine};
 
 /// How long the runner repeats a batch that leaves writes unprocessed.
@@ -31,7 +31,7 @@ enum WriteEffect {
 }
 
 impl Machine {
-    pub(super) fn request_of(&self, write: &Write, token: Option<&str>) -> Call {
+    pub(super) fn request_of(&self, write: &ItemWrite, token: Option<&str>) -> Call {
         let request = if write.by_arn {
             write.request(&|name| self.arn(name), token)
         } else {
@@ -40,7 +40,7 @@ impl Machine {
         request.known("the request of a write")
     }
 
-    pub fn write(&mut self, write: &Write) {
+    pub fn write(&mut self, write: &ItemWrite) {
         if write.route == Route::TRANSACTION_WITH_TOKEN {
             let token = self.new_token();
             self.write_with_token(write, token);
@@ -49,14 +49,14 @@ impl Machine {
         }
     }
 
-    pub fn write_with_token(&mut self, write: &Write, token: Token) {
+    pub fn write_with_token(&mut self, write: &ItemWrite, token: Token) {
         let request = self.request_of(write, Some(&token.text));
         self.remember_request(token, &request, SentKind::Transaction(write.clone()));
         self.send_write(write, request, WriteEffect::Certain);
     }
 
     /// Sends the request of a write, and records its items in the histories of their tables.
-    fn send_write(&mut self, write: &Write, mut request: Call, effect: WriteEffect) {
+    fn send_write(&mut self, write: &ItemWrite, mut request: Call, effect: WriteEffect) {
         if write.fails_its_condition() {
             self.send_rejected(request, "live table", "ITEM-014");
             return;
@@ -87,7 +87,7 @@ impl Machine {
     }
 
     /// Sends a write whose last change is invalid, and asserts that it is rejected.
-    pub fn invalid_write(&mut self, write: &Write) {
+    pub fn invalid_write(&mut self, write: &ItemWrite) {
         let clause = match write.changes.last().known("a change").action {
             ItemAction::Put(_) => "ITEM-004",
             _ => "ITEM-015",
@@ -135,7 +135,7 @@ impl Machine {
     }
 
     /// Sends a write to a table that is being deleted, so that it may or may not take effect. Skips all but [`Route::Single`] writes.
-    fn write_during_deletion(&mut self, write: &Write) {
+    fn write_during_deletion(&mut self, write: &ItemWrite) {
         if write.route == Route::Single {
             self.send_write(write, self.request_of(write, None), WriteEffect::Possible);
         }
@@ -143,7 +143,7 @@ impl Machine {
 
     /// Adds the keys of a write to the used ones. Returns false at the first change that is invalid, or whose key was used already. The
     /// keys that were added stay used, even if the write is then skipped.
-    fn claim_keys(&self, write: &Write, used_keys: &mut BTreeSet<(Name, KeyId)>) -> bool {
+    fn claim_keys(&self, write: &ItemWrite, used_keys: &mut BTreeSet<(Name, KeyId)>) -> bool {
         for change in &write.changes {
             let Some(written) =
                 self.state
@@ -208,15 +208,15 @@ impl Machine {
 }
 
 /// One client's write in a race. Successive `turn`s rotate through UpdateItem, BatchWriteItem and, twice as often, PutItem.
-fn racing_write(table: Name, item: &Item, key: &Item, version: &str, turn: usize) -> Write {
+fn racing_write(table: Name, item: &Item, key: &Item, version: &str, turn: usize) -> ItemWrite {
     let put = ItemAction::Put(with_version(item, version));
     match turn % 4 {
         0 => {
-            let edit = Edit::Set(Scalar::S.value(version));
-            Write::single(table, ItemAction::update(key.clone(), [(RACED, edit)]))
+            let edit = AttributeEdit::Set(Scalar::S.value(version));
+            ItemWrite::single(table, ItemAction::update(key.clone(), [(RACED, edit)]))
         }
-        1 => Write::new(Route::Batch, table, [put]),
-        _ => Write::single(table, put),
+        1 => ItemWrite::new(Route::Batch, table, [put]),
+        _ => ItemWrite::single(table, put),
     }
 }
 

@@ -22,8 +22,8 @@ use lookback_cases::case::fault::Fault;
 use super::Draw;
 use super::time_to_live::WAIT_FOR_ALL_DUE_S;
 use crate::Api;
-use crate::goal::{Goal, Group, Steps};
-use crate::operation::{Number, Operation, Source};
+use crate::goal::{Goal, GoalGroup, StepsWithOrigins};
+use crate::operation::{Number, Operation, RestoreSource};
 use crate::random::Random;
 
 /// The maximum number of tries for one goal.
@@ -37,7 +37,7 @@ const OPERATIONS_PER_GOAL: usize = 4;
 #[derive(Clone, Debug)]
 pub(super) struct Aim {
     /// The goals of the program, such as all those with a lost response.
-    pub group: Group,
+    pub group: GoalGroup,
     /// The number of the run's pass through the groups. The short first programs of a run with faults are round 0, and programs of full
     /// length begin with round 1.
     pub round: u64,
@@ -63,7 +63,7 @@ impl Aim {
     /// After a disconnect, the first copy of the request may still arrive at any time. [`crate::late_copies`] removes the disconnect if
     /// that copy could disturb a later step, so each further step risks losing the goal.
     fn must_end_early(&self) -> bool {
-        self.group == Group::During(Fault::Disconnect)
+        self.group == GoalGroup::During(Fault::Disconnect)
     }
 }
 
@@ -96,7 +96,7 @@ impl Draw {
             return;
         }
         // Items must still expire after a restart, so wait for that.
-        let has_restarts = matches!(aim.group, Group::After(_));
+        let has_restarts = matches!(aim.group, GoalGroup::After(_));
         if has_restarts && self.state().would_expire(WAIT_FOR_ALL_DUE_S) {
             self.apply(Operation::Wait(WAIT_FOR_ALL_DUE_S));
         }
@@ -202,14 +202,14 @@ impl Draw {
         if let Some(&latest) = self.state().existing_backups().last()
             && latest >= first_new_backup
         {
-            self.apply_uncounted(&Operation::restore(Source::Backup(latest)));
+            self.apply_uncounted(&Operation::restore(RestoreSource::Backup(latest)));
             self.machine.await_jobs();
         }
     }
 
     /// The goals that the steps from position `first` on reach.
     fn goals_since(&self, first: usize) -> Vec<Goal> {
-        let steps = Steps {
+        let steps = StepsWithOrigins {
             actions: &self.machine.program.steps,
             origins: &self.machine.origins,
         };

@@ -6,7 +6,7 @@
 use super::Draw;
 use crate::Feature;
 use crate::operation::Operation::{self, CreateBackup, DeleteBackup, Wait};
-use crate::operation::{Name, Source};
+use crate::operation::{Name, RestoreSource};
 use crate::time::{BAND_S, INSTANT_S};
 
 /// Each check restores every backup, so one is deleted when there are more than this.
@@ -99,8 +99,8 @@ impl Draw {
         };
         // The source of a restore to a point in time must not be deleted to make room for its copy.
         let spared = match source {
-            Source::Backup(_) => None,
-            Source::Instant { .. } | Source::Latest(_) => Some(table),
+            RestoreSource::Backup(_) => None,
+            RestoreSource::Instant { .. } | RestoreSource::Latest(_) => Some(table),
         };
         let restore = Operation::Restore {
             source,
@@ -119,8 +119,8 @@ impl Draw {
     }
 
     /// If the source of a running restore is a backup, may try to delete it. Returns whether it has tried.
-    fn perhaps_delete_restored_backup(&mut self, source: Source) -> bool {
-        let Source::Backup(number) = source else {
+    fn perhaps_delete_restored_backup(&mut self, source: RestoreSource) -> bool {
+        let RestoreSource::Backup(number) = source else {
             return false;
         };
         // The service may reject the deletion of a backup that is being restored, so only programs with rejections try it.
@@ -132,17 +132,17 @@ impl Draw {
     }
 
     /// A backup or a point in time to restore. `None` if there is neither.
-    fn source_of_restore(&mut self, table: Name) -> Option<Source> {
+    fn source_of_restore(&mut self, table: Name) -> Option<RestoreSource> {
         let backups = self.state().existing_backups();
         let has_recovery = self.state().window(table).is_some();
         let point_in_time_percent = if backups.is_empty() { 100 } else { 45 };
         if has_recovery && self.percent_chance_if(Feature::PointInTime, point_in_time_percent) {
             let source = match self.any_earlier_instant(table, INSTANT_S) {
-                Some(instant) => Source::Instant { table, instant },
-                None => Source::Latest(table),
+                Some(instant) => RestoreSource::Instant { table, instant },
+                None => RestoreSource::Latest(table),
             };
             return Some(source);
         }
-        self.rng.choose(&backups).map(Source::Backup)
+        self.rng.choose(&backups).map(RestoreSource::Backup)
     }
 }

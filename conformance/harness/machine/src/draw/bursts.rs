@@ -9,7 +9,7 @@ mod sizes;
 use super::Draw;
 use crate::Feature;
 use crate::attribute::Attribute;
-use crate::operation::{Export, Name, Number, Operation, Scope, Source};
+use crate::operation::{Export, ExportScope, Name, Number, Operation, RestoreSource};
 use crate::time::BAND_S;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -132,11 +132,14 @@ impl Draw {
     /// Starts an export and a restore of a saved time, as far as the program has those features.
     fn recover_instant(&mut self, table: Name, instant: Number) {
         if self.has(Feature::Exports) {
-            let export = Export::plain(table, Scope::Instant(instant));
+            let export = Export::plain(table, ExportScope::Instant(instant));
             self.apply(Operation::Export(export));
         }
         if self.has(Feature::PointInTime) {
-            self.apply(Operation::restore(Source::Instant { table, instant }));
+            self.apply(Operation::restore(RestoreSource::Instant {
+                table,
+                instant,
+            }));
         }
     }
 }

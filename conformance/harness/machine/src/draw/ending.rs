@@ -5,7 +5,7 @@ use super::bursts::Burst;
 use super::{Draw, Plan};
 use crate::Feature;
 use crate::operation::Operation::{self, Await, DeleteBackup, Wait};
-use crate::operation::{Number, Overrides, Source};
+use crate::operation::{Number, Overrides, RestoreSource};
 use crate::time::{DAY_S, HOUR_S, RETENTION_S};
 
 // A check takes one count for two things: the earlier times of each table that it recovers, and the earlier exports that it reads again.
@@ -99,7 +99,7 @@ impl Draw {
             ..Overrides::default()
         };
         if !self.try_apply(Operation::Restore {
-            source: Source::Backup(FIRST_BACKUP),
+            source: RestoreSource::Backup(FIRST_BACKUP),
             name: None,
             overrides,
         }) {

@@ -6,7 +6,7 @@
 use super::Draw;
 use crate::Feature;
 use crate::operation::Operation::{self, SaveInstant, Wait};
-use crate::operation::{Export, Name, Scope};
+use crate::operation::{Export, ExportScope, Name};
 use crate::random::Random;
 use crate::time::{BAND_S, DAY_S, PERIOD_S_MIN};
 
@@ -51,14 +51,14 @@ impl Draw {
             return None;
         }
         let scope = match self.any_earlier_instant(table, BAND_S) {
-            Some(instant) if self.percent_chance(60) => Scope::Instant(instant),
-            _ => Scope::Present,
+            Some(instant) if self.percent_chance(60) => ExportScope::Instant(instant),
+            _ => ExportScope::Present,
         };
         Some(self.any_export(table, scope))
     }
 
     /// An export of this scope, with a drawn prefix, format, filter and options.
-    pub fn any_export(&mut self, table: Name, scope: Scope) -> Export {
+    pub fn any_export(&mut self, table: Name, scope: ExportScope) -> Export {
         self.machine.state.any_export(&mut self.rng, table, scope)
     }
 
@@ -106,7 +106,7 @@ impl Draw {
         let to = from + 1;
         // The export must not include these later writes.
         self.send_single_writes(table);
-        let export = self.any_export(table, Scope::between(from, to));
+        let export = self.any_export(table, ExportScope::between(from, to));
         self.apply(Operation::Export(export));
     }
 
@@ -128,7 +128,7 @@ impl Draw {
         if !self.apply_uncounted(&save_end) {
             return;
         }
-        let export = Export::plain(table, Scope::between(from, to));
+        let export = Export::plain(table, ExportScope::between(from, to));
         self.apply(Operation::Export(export));
         // The end is computed from the start, so the waits around it cannot be shortened when a failing program is shrunk. Keep other
         // operations from using it, so that their failures can still be shrunk.

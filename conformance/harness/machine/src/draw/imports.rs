@@ -3,15 +3,15 @@
 
 use super::Draw;
 use crate::attribute::{Attribute, Scalar};
-use crate::definition::{Definition, Index};
-use crate::object::{Encoding, Format, Object};
-use crate::operation::{Files, Import, Name, Operation};
+use crate::definition::{Definition, IndexDefinition};
+use crate::object::{ImportEncoding, ImportFormat, Object};
+use crate::operation::{Import, ImportFiles, Name, Operation};
 use crate::random::Random;
 use crate::{Feature, Item};
 
 /// Files that can be imported, and the keys that their items have.
 pub(super) struct ImportSource {
-    pub files: Files,
+    pub files: ImportFiles,
     pub schema: Vec<Attribute>,
 }
 
@@ -55,12 +55,12 @@ impl Draw {
         // The program learns where the files are from the description of the export, which the service keeps only for a while.
         let is_still_described = state.is_export_still_described(number);
         let can_import_format =
-            export.request.format != Format::Ion || self.has(Feature::IonImports);
+            export.request.format != ImportFormat::Ion || self.has(Feature::IonImports);
         if has_incremental_records || !is_still_described || !can_import_format {
             return None;
         }
         Some(ImportSource {
-            files: Files::OfExport(number),
+            files: ImportFiles::OfExport(number),
             schema: state.table_of(export.snapshot).definition().keys.clone(),
         })
     }
@@ -98,7 +98,7 @@ impl Draw {
     ///
     /// It prefers an object with an invalid item, which the new version omits. That is how a user repairs a failed import.
     fn perhaps_overwrite_object(&mut self, import: &Import) -> bool {
-        let Files::Uploaded(location) = &import.files else {
+        let ImportFiles::Uploaded(location) = &import.files else {
             return false;
         };
         let objects = self.state().objects_under(&location.prefix);
@@ -126,15 +126,15 @@ impl Draw {
     /// The definition of a table for these files, which has each possible index with a probability of `index_percent`.
     fn imported_definition(
         &mut self,
-        files: &Files,
+        files: &ImportFiles,
         schema: &[Attribute],
         index_percent: u32,
     ) -> Definition {
         let mut definition = self.any_definition(schema, index_percent);
         // An imported table has no local index (IMPORT-002).
         definition.indexes.retain(|index| !index.is_local);
-        if let Files::Uploaded(location) = files
-            && location.encoding.format == Format::Csv
+        if let ImportFiles::Uploaded(location) = files
+            && location.encoding.format == ImportFormat::Csv
         {
             definition.indexes.retain(|index| !has_binary_key(index));
         }
@@ -142,7 +142,7 @@ impl Draw {
     }
 
     /// Uploads these items in one object, imports them, and compares the table.
-    pub fn import_items(&mut self, schema: &[Attribute], encoding: Encoding, items: &[Item]) {
+    pub fn import_items(&mut self, schema: &[Attribute], encoding: ImportEncoding, items: &[Item]) {
         let Some(files) = self.upload_in_one_object(encoding, items) else {
             return;
         };
@@ -150,7 +150,12 @@ impl Draw {
     }
 
     /// Imports files into a table that has each possible index with a probability of `index_percent`, and compares it.
-    pub fn import_and_await(&mut self, files: Files, schema: &[Attribute], index_percent: u32) {
+    pub fn import_and_await(
+        &mut self,
+        files: ImportFiles,
+        schema: &[Attribute],
+        index_percent: u32,
+    ) {
         let definition = self.imported_definition(&files, schema, index_percent);
         if !self.try_apply(Operation::Import(Import::plain(files, definition))) {
             return;
@@ -165,6 +170,6 @@ fn has_invalid_item(object: &Object, table: &Definition) -> bool {
 }
 
 /// CSV imports avoid such indexes, because no known rule of DynamoDB says how CSV encodes binary values.
-fn has_binary_key(index: &Index) -> bool {
+fn has_binary_key(index: &IndexDefinition) -> bool {
     index.keys.iter().any(|key| key.kind == Scalar::B)
 }

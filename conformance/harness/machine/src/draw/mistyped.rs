@@ -5,7 +5,7 @@
 use super::Draw;
 use crate::Feature;
 use crate::attribute::{Attribute, Scalar, with_attributes};
-use crate::definition::{Definition, GLOBAL_INDEX, Index};
+use crate::definition::{Definition, GLOBAL_INDEX, IndexDefinition};
 use crate::operation::Operation::{self, CheckTable, Configure, CreateBackup, DeleteTable, Wait};
 use crate::operation::{Name, Setting};
 use crate::sample::{KEYS, key};
@@ -28,7 +28,7 @@ impl Draw {
             self.apply(Operation::single_write(TABLE, ItemAction::Put(item)));
         }
         let creation_of_index = Setting::ToggleIndex {
-            index: Index::global(GLOBAL_INDEX, vec![INDEX_KEY]),
+            index: IndexDefinition::global(GLOBAL_INDEX, vec![INDEX_KEY]),
             defines_only_own_keys: false,
         };
         self.apply_all([Configure(TABLE, creation_of_index), CheckTable(TABLE)]);

@@ -7,11 +7,11 @@ use lookback_traffic::rng::SeededRng;
 
 use crate::Feature;
 use crate::definition::{GLOBAL_INDEXES, LOCAL_INDEX};
-use crate::object::Format;
-use crate::operation::{Export, Name, Overrides, Scope};
-use crate::options::{Defaults, Encryption, Options};
+use crate::object::ImportFormat;
+use crate::operation::{Export, ExportScope, Name, Overrides};
+use crate::options::{Defaults, Encryption, RequestOptions};
 use crate::random::Random;
-use crate::selection::{Expressions, Filter};
+use crate::selection::{ExportFilter, Expressions};
 use crate::state::State;
 
 /// How many filters are drawn in search of one that selects only some items.
@@ -21,16 +21,16 @@ const FILTER_SAMPLE: usize = 20;
 
 impl State {
     /// Random options for a request, or the default options if the program does not use `feature`.
-    pub fn any_options(&self, rng: &mut SeededRng, feature: Feature) -> Options {
+    pub fn any_options(&self, rng: &mut SeededRng, feature: Feature) -> RequestOptions {
         if !self.has(feature) {
-            return Options::default();
+            return RequestOptions::default();
         }
         let encryptions = [
             Encryption::Default,
             Encryption::ManagedKey,
             Encryption::NamedKey,
         ];
-        Options {
+        RequestOptions {
             defaults: rng.one_of(&[Defaults::Usual, Defaults::Stated, Defaults::Omitted]),
             encryption: if rng.one_in(3) {
                 Some(rng.one_of(&encryptions))
@@ -45,7 +45,7 @@ impl State {
     }
 
     /// An export of this scope, with a random prefix, format, filter and options.
-    pub fn any_export(&self, rng: &mut SeededRng, table: Name, scope: Scope) -> Export {
+    pub fn any_export(&self, rng: &mut SeededRng, table: Name, scope: ExportScope) -> Export {
         let prefix = self.any_export_prefix(rng);
         let is_ion = rng.chance(40) && self.has(Feature::IonExports);
         let has_filter = rng.chance(20) && self.has(Feature::FilteredExports);
@@ -53,7 +53,11 @@ impl State {
             table,
             scope,
             prefix,
-            format: if is_ion { Format::Ion } else { Format::Json },
+            format: if is_ion {
+                ImportFormat::Ion
+            } else {
+                ImportFormat::Json
+            },
             is_open_ended: false,
             filter: has_filter.then(|| self.any_filter(rng, table, scope)),
             options: self.any_options(rng, Feature::ExportOptions),
@@ -80,7 +84,7 @@ impl State {
     }
 
     /// A filter with at least one of a key condition, a filter expression and a projection.
-    fn any_filter(&self, rng: &mut SeededRng, table: Name, scope: Scope) -> Filter {
+    fn any_filter(&self, rng: &mut SeededRng, table: Name, scope: ExportScope) -> ExportFilter {
         // Nothing documents what a key condition or a projection does to the records of an incremental export, so that gets neither.
         let is_full = !scope.is_incremental();
         let has_key_condition = is_full && rng.one_in(3);
@@ -90,7 +94,7 @@ impl State {
             has_filter: needs_filter || rng.one_in(2),
             has_projection,
         };
-        let filters: [Filter; FILTER_TRIES] = std::array::from_fn(|_| Filter {
+        let filters: [ExportFilter; FILTER_TRIES] = std::array::from_fn(|_| ExportFilter {
             expressions,
             has_key_condition,
             seed: Some(rng.new_seed()),
@@ -106,7 +110,7 @@ impl State {
     }
 
     /// Whether a filter selects some of a table's first items, but not all.
-    fn is_split_by(&self, name: Name, filter: Filter) -> bool {
+    fn is_split_by(&self, name: Name, filter: ExportFilter) -> bool {
         let Some(table) = self.table(name) else {
             return false;
         };

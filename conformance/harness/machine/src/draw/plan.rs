@@ -13,7 +13,7 @@ use super::aim::Aim;
 use super::bursts::{Burst, FeatureUse};
 use super::deck::CHECK_INTERVAL;
 use crate::feature::FEATURES;
-use crate::goal::{Goal, Group};
+use crate::goal::{Goal, GoalGroup};
 use crate::operation::Operation;
 use crate::random::Random;
 use crate::{Feature, Script};
@@ -116,7 +116,7 @@ impl Plan {
     /// Adds some goals to a few usual programs, because a short run ends before it gets to the programs that aim at goals.
     fn draw_early_goals(&self, draw: &mut Draw) {
         if self.has_refusals() {
-            draw.reach_goals(Group::Refusals.goals(), REFUSAL_COUNT);
+            draw.reach_goals(GoalGroup::Refusals.goals(), REFUSAL_COUNT);
         }
         if self.lists_jobs_in_pages()
             && let Some(table) = draw.focus

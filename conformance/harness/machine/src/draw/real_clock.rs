@@ -12,9 +12,9 @@
 
 use super::bursts::Burst;
 use super::{Draw, Plan};
-use crate::object::Format;
+use crate::object::ImportFormat;
 use crate::operation::Operation::{self, Await, AwaitRestorable, DeleteBackup, SaveInstant, Wait};
-use crate::operation::{Export, Name, Number, Scope};
+use crate::operation::{Export, ExportScope, Name, Number};
 use crate::state::State;
 use crate::time::{BAND_S, INSTANT_S, PERIOD_S_MIN};
 use crate::{Feature, Known};
@@ -192,10 +192,10 @@ impl Draw {
         if !self.has(Feature::Exports) {
             return;
         }
-        let export = Export::plain(table, Scope::Present);
+        let export = Export::plain(table, ExportScope::Present);
         self.apply(Operation::Export(export));
         if self.has(Feature::IonExports) {
-            self.apply(Operation::Export(export.in_format(Format::Ion)));
+            self.apply(Operation::Export(export.in_format(ImportFormat::Ion)));
         }
     }
 

@@ -4,7 +4,7 @@
 use super::Draw;
 use crate::Feature;
 use crate::operation::Operation::{self, Configure};
-use crate::operation::{Name, Scope, Setting, Source};
+use crate::operation::{ExportScope, Name, RestoreSource, Setting};
 use crate::random::Random;
 use crate::time::{BAND_S, DAY_S, HOUR_S, RETENTION_DAYS};
 
@@ -104,12 +104,15 @@ impl Draw {
         // A service may trim its log only when it is written to.
         self.send_single_writes(table);
         if self.percent_chance_if(Feature::Exports, 50) {
-            let export = self.any_export(table, Scope::Instant(instant));
+            let export = self.any_export(table, ExportScope::Instant(instant));
             self.apply(Operation::Export(export));
         }
         if !self.has(Feature::PointInTime) {
             return;
         }
-        self.apply(Operation::restore(Source::Instant { table, instant }));
+        self.apply(Operation::restore(RestoreSource::Instant {
+            table,
+            instant,
+        }));
     }
 }

@@ -8,7 +8,7 @@ use super::Draw;
 use crate::canonical::key_id;
 use crate::operation::Name;
 use crate::random::Random;
-use crate::write::{Change, Condition, Edit, ItemAction, Route, Write};
+use crate::write::{AttributeEdit, ItemAction, ItemChange, ItemWrite, Route, WriteCondition};
 use crate::{Feature, Item};
 
 /// How often an update is drawn in search of one that its item allows.
@@ -68,8 +68,8 @@ impl Draw {
         table: Name,
         route: Route,
         count_max: u64,
-    ) -> Option<Write> {
-        let mut write = Write::new(route, table, []);
+    ) -> Option<ItemWrite> {
+        let mut write = ItemWrite::new(route, table, []);
         let mut used_keys = BTreeSet::new();
         for _ in 0..count_max {
             let table = match self.any_table() {
@@ -80,7 +80,7 @@ impl Draw {
             // DynamoDB rejects a request that has one key twice.
             let is_new_key = used_keys.insert((table, key_id(&key)));
             if is_new_key && let Some(action) = self.any_action(table, key, route) {
-                write.changes.push(Change { table, action });
+                write.changes.push(ItemChange { table, action });
             }
         }
         write.by_arn = self.percent_chance_if(Feature::Arns, 25);
@@ -91,11 +91,11 @@ impl Draw {
         Some(write)
     }
 
-    fn any_condition(&mut self) -> Condition {
+    fn any_condition(&mut self) -> WriteCondition {
         if self.percent_chance(50) {
-            Condition::Holds
+            WriteCondition::Holds
         } else {
-            Condition::Fails
+            WriteCondition::Fails
         }
     }
 
@@ -143,7 +143,7 @@ impl Draw {
     }
 
     /// One or two edits, by the names of their attributes.
-    fn any_edits(&mut self) -> Option<BTreeMap<&'static str, Edit>> {
+    fn any_edits(&mut self) -> Option<BTreeMap<&'static str, AttributeEdit>> {
         let count = self.rng.between(1, 2);
         let mut edits = BTreeMap::new();
         for _ in 0..count {
@@ -155,32 +155,47 @@ impl Draw {
 
     /// The name of an attribute, and an edit of it. [`super::items`] says what each attribute holds. `None` if it has drawn a change of
     /// the time to live in a program without one.
-    fn any_edit(&mut self) -> Option<(&'static str, Edit)> {
+    fn any_edit(&mut self) -> Option<(&'static str, AttributeEdit)> {
         let name = self.rng.one_of(&["a", "b", "c"]);
         let member = self.rng.one_of(&["x", "y", "z"]);
         let index_key = self.rng.one_of(&self.world.index_keys());
         let edit = match self.weighted_choice(&EDIT_KINDS) {
             EditKind::SetPerhapsIfAbsent if self.percent_chance(50) => {
-                (name, Edit::SetIfAbsent(self.any_value()))
+                (name, AttributeEdit::SetIfAbsent(self.any_value()))
             }
-            EditKind::SetPerhapsIfAbsent | EditKind::Set => (name, Edit::Set(self.any_value())),
-            EditKind::Remove => (self.rng.one_of(&[name, "n", "g", "h"]), Edit::Remove),
-            EditKind::AddToNumber => ("n", Edit::Add(self.rng.one_of(&[1, -1]))),
-            EditKind::SetIndexKey => (index_key.name, Edit::Set(self.any_index_value(index_key))),
-            EditKind::AddToSet => ("s", Edit::AddToSet(member)),
-            EditKind::DeleteFromSet => ("s", Edit::DeleteFromSet(member)),
-            EditKind::AppendToList => ("l", Edit::Append(self.any_flat_value())),
-            EditKind::RemoveFromList => ("l", Edit::RemoveFirst),
-            EditKind::SetMapEntry => ("m", Edit::SetEntry(self.any_flat_value())),
+            EditKind::SetPerhapsIfAbsent | EditKind::Set => {
+                (name, AttributeEdit::Set(self.any_value()))
+            }
+            EditKind::Remove => (
+                self.rng.one_of(&[name, "n", "g", "h"]),
+                AttributeEdit::Remove,
+            ),
+            EditKind::AddToNumber => ("n", AttributeEdit::Add(self.rng.one_of(&[1, -1]))),
+            EditKind::SetIndexKey => (
+                index_key.name,
+                AttributeEdit::Set(self.any_index_value(index_key)),
+            ),
+            EditKind::AddToSet => ("s", AttributeEdit::AddToSet(member)),
+            EditKind::DeleteFromSet => ("s", AttributeEdit::DeleteFromSet(member)),
+            EditKind::AppendToList => ("l", AttributeEdit::Append(self.any_flat_value())),
+            EditKind::RemoveFromList => ("l", AttributeEdit::RemoveFirst),
+            EditKind::SetMapEntry => ("m", AttributeEdit::SetEntry(self.any_flat_value())),
             EditKind::ChangeExpiry => self.edit_of_expiry()?,
         };
         Some(edit)
     }
 
     /// Sets or removes a time to live.
-    fn edit_of_expiry(&mut self) -> Option<(&'static str, Edit)> {
+    fn edit_of_expiry(&mut self) -> Option<(&'static str, AttributeEdit)> {
         let sets = self.percent_chance(50);
         let (name, value) = self.any_expiry_attribute()?;
-        Some((name, if sets { Edit::Set(value) } else { Edit::Remove }))
+        Some((
+            name,
+            if sets {
+                AttributeEdit::Set(value)
+            } else {
+                AttributeEdit::Remove
+            },
+        ))
     }
 }

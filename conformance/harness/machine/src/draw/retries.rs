@@ -10,12 +10,12 @@ use crate::operation::Operation::{
     self, Await, CheckTable, DeleteTable, FailExport, FailImport, ListJobs, Repeat, ReuseToken,
     Wait,
 };
-use crate::operation::{Export, Import, Name, Number, Scope};
+use crate::operation::{Export, ExportScope, Import, Name, Number};
 use crate::options::Defaults;
 use crate::random::Random;
 use crate::state::tokens::SentKind;
 use crate::time::{BAND_S, HOUR_S};
-use crate::write::{ABSENT, Condition, Edit, ItemAction, Route, Write};
+use crate::write::{ABSENT, AttributeEdit, ItemAction, ItemWrite, Route, WriteCondition};
 use crate::{Feature, Item};
 
 /// The key number of counter 0. It is above the numbers of the keys that new tables are filled with.
@@ -144,14 +144,14 @@ impl Draw {
         &mut self,
         table: Name,
         first: u64,
-        condition: Condition,
+        condition: WriteCondition,
     ) -> Option<Number> {
         let mut write = self.counter_transaction(table, first)?;
         write.condition = Some(condition);
         self.apply_with_token(Operation::Write(write))
     }
 
-    fn counter_transaction(&self, table: Name, first: u64) -> Option<Write> {
+    fn counter_transaction(&self, table: Name, first: u64) -> Option<ItemWrite> {
         if !self.has(Feature::Transactions) || !self.has(Feature::Tokens) {
             return None;
         }
@@ -159,7 +159,11 @@ impl Draw {
             ItemAction::increment(self.counter_key(table, first)?),
             ItemAction::increment(self.counter_key(table, first + 1)?),
         ];
-        Some(Write::new(Route::TRANSACTION_WITH_TOKEN, table, increments))
+        Some(ItemWrite::new(
+            Route::TRANSACTION_WITH_TOKEN,
+            table,
+            increments,
+        ))
     }
 
     /// Resends transactions immediately, late in the ten-minute lifetime of their tokens, and after the tokens have expired.
@@ -189,7 +193,8 @@ impl Draw {
 
     /// Repeats a transaction after many others, when its condition no longer holds. It still has to succeed.
     fn outdated_transaction(&mut self, table: Name) {
-        let Some(token) = self.increment_counters_if(table, CONDITIONAL_COUNTERS, Condition::Holds)
+        let Some(token) =
+            self.increment_counters_if(table, CONDITIONAL_COUNTERS, WriteCondition::Holds)
         else {
             return;
         };
@@ -200,7 +205,7 @@ impl Draw {
         let Some(key) = self.counter_key(table, CONDITIONAL_COUNTERS + 1) else {
             return;
         };
-        let falsify = ItemAction::update(key.clone(), [(ABSENT, Edit::Add(1))]);
+        let falsify = ItemAction::update(key.clone(), [(ABSENT, AttributeEdit::Add(1))]);
         self.apply(Operation::single_write(table, falsify));
         self.apply(Repeat(token));
         self.apply(Operation::single_write(table, ItemAction::Delete(key)));
@@ -209,7 +214,8 @@ impl Draw {
 
     /// Repeats a transaction whose condition fails, and perhaps uses its token for another.
     pub fn cancelled_transaction(&mut self, table: Name) {
-        let Some(token) = self.increment_counters_if(table, MAIN_COUNTERS, Condition::Fails) else {
+        let Some(token) = self.increment_counters_if(table, MAIN_COUNTERS, WriteCondition::Fails)
+        else {
             return;
         };
         if !self.try_apply(Repeat(token)) {
@@ -225,7 +231,7 @@ impl Draw {
         if !self.has(Feature::Exports) {
             return None;
         }
-        let mut export = self.any_export(table, Scope::Present);
+        let mut export = self.any_export(table, ExportScope::Present);
         // The drawn options might leave the token out.
         export.options.defaults = Defaults::Usual;
         Some(export)

@@ -6,7 +6,7 @@
 //! | form | for | what it holds |
 //! | --- | --- | --- |
 //! | [`Definition`] | a new table | its keys, indexes, billing mode and capacity |
-//! | [`Options`] | a new table | what restores and imports can ask for too: the encryption, the maxima, and which defaults are sent |
+//! | [`RequestOptions`] | a new table | what restores and imports can ask for too: the encryption, the maxima, and which defaults are sent |
 //! | `fields` | a new table | the rest of CreateTable, as JSON: the stream, the class, the tags and the deletion protection |
 //! | [`Setting`] | an existing table | one change |
 //!
@@ -27,11 +27,11 @@ use super::Draw;
 use crate::Feature;
 use crate::attribute::Attribute;
 use crate::definition::{
-    CAPACITY_UNITS, Definition, GLOBAL_INDEXES, Index, Projection, SECOND_GLOBAL_INDEX,
+    CAPACITY_UNITS, Definition, GLOBAL_INDEXES, IndexDefinition, Projection, SECOND_GLOBAL_INDEX,
 };
 use crate::operation::Operation::{self, Configure};
 use crate::operation::{Name, Setting};
-use crate::options::{Encryption, Options, maxima};
+use crate::options::{Encryption, RequestOptions, maxima};
 use crate::random::Random;
 
 /// A random number below this is added to each capacity, so that a service which mixes up two capacities is noticed.
@@ -65,7 +65,7 @@ impl Draw {
         // Only a table with a sort key can have a local index.
         if self.percent_chance_if(Feature::LocalIndexes, index_percent) && schema.len() > 1 {
             let sort_key = self.rng.one_of(&self.world.index_keys());
-            let mut index = Index::local(vec![definition.partition_key(), sort_key]);
+            let mut index = IndexDefinition::local(vec![definition.partition_key(), sort_key]);
             self.vary_index(&mut index);
             definition.indexes.push(index);
         }
@@ -75,7 +75,7 @@ impl Draw {
         definition
     }
 
-    fn global_index(&mut self, name: &'static str, table: &Definition) -> Index {
+    fn global_index(&mut self, name: &'static str, table: &Definition) -> IndexDefinition {
         let group = self.world.group_key;
         let rank = self.world.rank_key;
         // An inverted index has the sort key of the table as its partition key, and the other way round.
@@ -88,7 +88,7 @@ impl Draw {
             vec![group, table.partition_key()],
             inverted,
         ]);
-        let mut index = Index::global(name, keys);
+        let mut index = IndexDefinition::global(name, keys);
         self.vary_index(&mut index);
         if name == SECOND_GLOBAL_INDEX {
             index.units += SECOND_INDEX_EXTRA_UNITS;
@@ -97,7 +97,7 @@ impl Draw {
     }
 
     /// Draws the projection and the capacity of an index.
-    fn vary_index(&mut self, index: &mut Index) {
+    fn vary_index(&mut self, index: &mut IndexDefinition) {
         let include = Projection::Include(self.rng.one_of(&INCLUDED));
         index.projection = self
             .rng
@@ -124,7 +124,7 @@ impl Draw {
         let schema = self.any_schema();
         let index_percent = 100;
         let definition = self.any_definition(&schema, index_percent);
-        let mut options = Options::default();
+        let mut options = RequestOptions::default();
         let mut fields = json!({});
         if self.has(Feature::Streams) {
             let view = self.rng.one_of(&STREAM_VIEWS);
@@ -132,7 +132,7 @@ impl Draw {
             fields.set("StreamSpecification", stream);
         }
         if self.has(EXTRAS_FEATURE) {
-            options = Options::FULLEST;
+            options = RequestOptions::FULLEST;
             fields.set("TableClass", INFREQUENT_ACCESS);
             fields.set("Tags", self.any_tags());
             fields.set("DeletionProtectionEnabled", self.can_end_protection());
@@ -153,7 +153,7 @@ impl Draw {
     fn creation(
         name: Name,
         mut definition: Definition,
-        options: Options,
+        options: RequestOptions,
         fields: Value,
     ) -> Operation {
         record_maxima_of_indexes(&mut definition, options);
@@ -166,7 +166,7 @@ impl Draw {
     }
 
     /// Random options for a request, or the default options if the program does not use `feature`.
-    pub fn any_options(&mut self, feature: Feature) -> Options {
+    pub fn any_options(&mut self, feature: Feature) -> RequestOptions {
         self.machine.state.any_options(&mut self.rng, feature)
     }
 
@@ -344,13 +344,13 @@ impl Draw {
     }
 }
 
-fn global_indexes(definition: &mut Definition) -> impl Iterator<Item = &mut Index> {
+fn global_indexes(definition: &mut Definition) -> impl Iterator<Item = &mut IndexDefinition> {
     definition.indexes.iter_mut().filter(|it| !it.is_local)
 }
 
 /// Records the maxima that a CreateTable with these options gives to the global indexes. Descriptions are compared with the definition,
 /// so it must have the same offsets that `Definition::input` puts into the request.
-fn record_maxima_of_indexes(definition: &mut Definition, options: Options) {
+fn record_maxima_of_indexes(definition: &mut Definition, options: RequestOptions) {
     if options.has_maxima && !definition.is_provisioned() {
         for (position, index) in global_indexes(definition).enumerate() {
             index.maxima_offset = Some(options.maxima_offset_of_index(position));
@@ -359,6 +359,6 @@ fn record_maxima_of_indexes(definition: &mut Definition, options: Options) {
 }
 
 /// Gives maxima to an index of an existing table. Its `units` serve as the offset, because they differ between the global indexes.
-fn derive_maxima_from_units(index: &mut Index) {
+fn derive_maxima_from_units(index: &mut IndexDefinition) {
     index.maxima_offset = Some(index.units);
 }

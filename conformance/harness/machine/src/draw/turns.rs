@@ -1,6 +1,6 @@
 //! Schedules the programs of an `explore` run, which calls [`Plan::of_turn`] for each *turn*: the position of a program in the run.
 //!
-//! An *aimed* program works through one [`Group`] of [goals](Goal), such as those with a lost response. The other programs are random, and
+//! An *aimed* program works through one [`GoalGroup`] of [goals](Goal), such as those with a lost response. The other programs are random, and
 //! their numbers decide which of them are bursts. The schedule depends on whether the run injects faults:
 //!
 //! | the run | its first turns | of each six later turns |
@@ -16,7 +16,7 @@ use lookback_cases::case::fault::Fault;
 
 use super::Plan;
 use super::aim::Aim;
-use crate::goal::{Goal, Group};
+use crate::goal::{Goal, GoalGroup};
 use crate::{Feature, Known};
 
 /// The number of programs that a run without faults starts with before it aims at goals. They take unusual keys, values and writes through
@@ -56,7 +56,7 @@ impl Plan {
     /// The plan of the program that a run with these faults draws in this turn.
     pub fn of_turn(seed: u64, turn: u64, has_small_data: bool, faults: &[Fault]) -> Self {
         let plan_with_number = |number| Self::new(seed, number, has_small_data);
-        let fault_groups = Group::of_faults(faults);
+        let fault_groups = GoalGroup::of_faults(faults);
         let short_program_count = fault_groups.len() as u64;
         if turn < short_program_count {
             return plan_with_number(turn).aimed(&fault_groups, turn, SHORT_ROUND);
@@ -91,11 +91,11 @@ impl Plan {
             return self;
         }
         let position = self.number;
-        self.aimed(&Group::of_faults(faults), position, FIRST_FULL_ROUND)
+        self.aimed(&GoalGroup::of_faults(faults), position, FIRST_FULL_ROUND)
     }
 
     /// The same plan, aimed at the group at `position`. Beyond the end of `groups`, the count wraps around, and the next round begins.
-    fn aimed(mut self, groups: &[Group], position: u64, first_round: u64) -> Self {
+    fn aimed(mut self, groups: &[GoalGroup], position: u64, first_round: u64) -> Self {
         let count = groups.len() as u64;
         let aim = Aim {
             group: *groups.get((position % count) as usize).known("a group"),
@@ -114,7 +114,7 @@ impl Plan {
     }
 
     /// The group at whose goals it aims.
-    pub fn group(&self) -> Option<Group> {
+    pub fn group(&self) -> Option<GoalGroup> {
         Some(self.aim.as_ref()?.group)
     }
 
@@ -132,8 +132,8 @@ impl Plan {
 }
 
 /// The order of the groups in later turns. `Requests` and `Refusals` have the most goals, so both recur after every four fault groups.
-fn rotation(fault_groups: &[Group]) -> Vec<Group> {
-    let large_groups = [Group::Requests, Group::Refusals];
+fn rotation(fault_groups: &[GoalGroup]) -> Vec<GoalGroup> {
+    let large_groups = [GoalGroup::Requests, GoalGroup::Refusals];
     if fault_groups.is_empty() {
         return large_groups.to_vec();
     }

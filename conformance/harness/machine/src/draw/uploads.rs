@@ -9,8 +9,8 @@ use super::Draw;
 use super::imports::ImportSource;
 use super::world::UploadFolder;
 use crate::attribute::{Attribute, Scalar, numbered_key, with_attributes};
-use crate::object::{Encoding, FileLayout, Format, Object};
-use crate::operation::{Files, Operation};
+use crate::object::{FileLayout, ImportEncoding, ImportFormat, Object};
+use crate::operation::{ImportFiles, Operation};
 use crate::random::Random;
 use crate::{Feature, Item};
 
@@ -31,13 +31,13 @@ const DUPLICATE_KEY_COUNT: usize = 6;
 
 impl Draw {
     /// The formats in which the program can import items with these keys.
-    pub fn import_formats(&self, schema: &[Attribute]) -> Vec<Format> {
-        let mut formats = vec![Format::Json];
+    pub fn import_formats(&self, schema: &[Attribute]) -> Vec<ImportFormat> {
+        let mut formats = vec![ImportFormat::Json];
         if self.has(Feature::IonImports) {
-            formats.push(Format::Ion);
+            formats.push(ImportFormat::Ion);
         }
         if self.has(Feature::CsvImports) && schema.iter().all(|key| key.kind != Scalar::B) {
-            formats.push(Format::Csv);
+            formats.push(ImportFormat::Csv);
         }
         formats
     }
@@ -83,14 +83,14 @@ impl Draw {
             imported_prefix.clear();
         }
         Some(ImportSource {
-            files: Files::under(imported_prefix, encoding),
+            files: ImportFiles::under(imported_prefix, encoding),
             schema,
         })
     }
 
     /// May upload an empty object that comes first in a listing of the prefix, as the marker of an S3 folder does.
-    fn perhaps_upload_empty_object(&mut self, prefix: &str, encoding: &Encoding) {
-        let is_plain_json = *encoding == Encoding::uncompressed(Format::Json);
+    fn perhaps_upload_empty_object(&mut self, prefix: &str, encoding: &ImportEncoding) {
+        let is_plain_json = *encoding == ImportEncoding::uncompressed(ImportFormat::Json);
         if is_plain_json && self.world.has_rejections && self.percent_chance(60) {
             let empty = Object::new(format!("{prefix}0"), encoding, Vec::new());
             self.apply(Operation::Upload(empty));
@@ -113,11 +113,11 @@ impl Draw {
         format!("in{folder}/{}", self.rng.one_of(&PREFIXES))
     }
 
-    fn any_encoding(&mut self, schema: &[Attribute]) -> Encoding {
+    fn any_encoding(&mut self, schema: &[Attribute]) -> ImportEncoding {
         let formats = self.import_formats(schema);
         let format = self.rng.one_of(&formats);
-        let mut encoding = Encoding::new(format, self.any_compression());
-        if format == Format::Csv {
+        let mut encoding = ImportEncoding::new(format, self.any_compression());
+        if format == ImportFormat::Csv {
             encoding.delimiter = self.perhaps_one_of(50, &CSV_DELIMITERS);
             if self.percent_chance(30) {
                 let columns = schema.iter().map(|key| key.name).chain(["a", "b", "g"]);
@@ -145,7 +145,7 @@ impl Draw {
     fn any_object(
         &mut self,
         name: String,
-        encoding: &Encoding,
+        encoding: &ImportEncoding,
         keys: &[Item],
         may_be_invalid: bool,
     ) -> Object {
@@ -175,9 +175,9 @@ impl Draw {
     }
 
     /// An item that this format can hold.
-    pub fn uploaded_item(&mut self, key: &Item, format: Format) -> Item {
+    pub fn uploaded_item(&mut self, key: &Item, format: ImportFormat) -> Item {
         let mut item = self.any_item(key);
-        if format == Format::Csv {
+        if format == ImportFormat::Csv {
             item.retain(|name, _| {
                 key.contains_key(name) || CSV_ATTRIBUTES.contains(&name.as_str())
             });
@@ -190,7 +190,11 @@ impl Draw {
         item
     }
 
-    pub fn upload_in_one_object(&mut self, encoding: Encoding, items: &[Item]) -> Option<Files> {
+    pub fn upload_in_one_object(
+        &mut self,
+        encoding: ImportEncoding,
+        items: &[Item],
+    ) -> Option<ImportFiles> {
         let per_object = usize::MAX;
         self.upload_items(encoding, items, per_object)
     }
@@ -198,10 +202,10 @@ impl Draw {
     /// Uploads the items, `per_object` in each object, into a folder that is named after their format. `None` if the program has no imports.
     pub fn upload_items(
         &mut self,
-        encoding: Encoding,
+        encoding: ImportEncoding,
         items: &[Item],
         per_object: usize,
-    ) -> Option<Files> {
+    ) -> Option<ImportFiles> {
         if !self.has(Feature::Imports) {
             return None;
         }
@@ -211,6 +215,6 @@ impl Draw {
             let object = Object::new(format!("{prefix}{number}"), &encoding, chunk.to_vec());
             self.apply_uncounted(&Operation::Upload(object));
         }
-        Some(Files::under(prefix, encoding))
+        Some(ImportFiles::under(prefix, encoding))
     }
 }

@@ -8,7 +8,7 @@ use super::keys::KeyPool;
 use super::{Draw, Plan};
 use crate::attribute::Attribute;
 use crate::attribute::Scalar::{self, B, N, S};
-use crate::object::Encoding;
+use crate::object::ImportEncoding;
 use crate::operation::Name;
 use crate::random::Random;
 use crate::state::expiry::{EXPIRES, expiry_names};
@@ -74,7 +74,7 @@ pub(super) struct World {
 /// What all uploaded objects in one S3 folder have in common.
 #[derive(Clone)]
 pub(super) struct UploadFolder {
-    pub encoding: Encoding,
+    pub encoding: ImportEncoding,
     pub schema: Vec<Attribute>,
 }
 

@@ -11,7 +11,7 @@ use crate::attribute::{Scalar, with_attributes};
 use crate::operation::{Name, Operation, Writers};
 use crate::random::Random;
 use crate::time::{BAND_S, INSTANT_S};
-use crate::write::{ABSENT, BATCH_SIZE_MAX, Edit, ItemAction, Route, Write};
+use crate::write::{ABSENT, AttributeEdit, BATCH_SIZE_MAX, ItemAction, ItemWrite, Route};
 use crate::{Feature, Item};
 
 /// How many races come in a row. Each has only a small chance to show a defect.
@@ -31,7 +31,7 @@ impl Draw {
     }
 
     pub fn send_batches(&mut self, table: Name, actions: &[ItemAction]) {
-        for batch in Write::batches(table, actions) {
+        for batch in ItemWrite::batches(table, actions) {
             self.apply(Operation::Write(batch));
         }
     }
@@ -132,8 +132,8 @@ impl Draw {
         if !allows_updates {
             return None;
         }
-        let valid = ("a", Edit::Set(self.any_flat_value()));
-        let invalid = (ABSENT, Edit::Append(self.any_flat_value()));
+        let valid = ("a", AttributeEdit::Set(self.any_flat_value()));
+        let invalid = (ABSENT, AttributeEdit::Append(self.any_flat_value()));
         Some(ItemAction::update(key, [valid, invalid]))
     }
 
@@ -144,12 +144,16 @@ impl Draw {
         };
         let depth = 1;
         let edits = [
-            ("v", Edit::Set(self.any_scalar(Scalar::N))),
-            ("x", Edit::Set(self.any_value_at(depth))),
+            ("v", AttributeEdit::Set(self.any_scalar(Scalar::N))),
+            ("x", AttributeEdit::Set(self.any_value_at(depth))),
         ];
         let update = ItemAction::update(key.clone(), edits);
         if self.percent_chance_if(Feature::LegacyUpdates, 50) {
-            self.apply(Operation::Write(Write::new(Route::Legacy, table, [update])));
+            self.apply(Operation::Write(ItemWrite::new(
+                Route::Legacy,
+                table,
+                [update],
+            )));
         } else {
             self.send_statement(table, key, update);
         }
@@ -175,7 +179,7 @@ impl Draw {
         // An insert needs a key without an item, and an update one with an item. Send the first action that is possible.
         let actions = vec![ItemAction::Put(new_item), update, ItemAction::Delete(key)];
         for action in self.rng.shuffled(actions) {
-            let statement = Write::new(Route::Statement, table, [action]);
+            let statement = ItemWrite::new(Route::Statement, table, [action]);
             if self.try_apply(Operation::Write(statement)) {
                 return;
             }
@@ -277,13 +281,13 @@ impl Draw {
     }
 
     /// A few single writes: either deletions of existing items, or any mixture.
-    fn concurrent_writes(&mut self, table: Name) -> Vec<Write> {
+    fn concurrent_writes(&mut self, table: Name) -> Vec<ItemWrite> {
         let count = self.rng.one_of(&[4, 7]);
         let only_deletes = self.percent_chance(40);
         let mut writes = Vec::new();
         if only_deletes {
             for key in self.rng.sample(self.filled_keys(table), count) {
-                writes.push(Write::single(table, ItemAction::Delete(key)));
+                writes.push(ItemWrite::single(table, ItemAction::Delete(key)));
             }
         } else {
             for _ in 0..count {

@@ -16,7 +16,7 @@ use crate::{Api, Origin};
 
 /// The steps of a program, with one origin for each.
 #[derive(Clone, Copy)]
-pub(crate) struct Steps<'a> {
+pub(crate) struct StepsWithOrigins<'a> {
     pub actions: &'a [Action],
     pub origins: &'a [Origin],
 }
@@ -82,7 +82,7 @@ fn supersedes(step: &Action, earlier: &Value, field: &str) -> bool {
     agree_in(input, earlier, "TableName") && (deletes_table || sets_field_again || ends_throughput)
 }
 
-impl Steps<'_> {
+impl StepsWithOrigins<'_> {
     /// The first step after `position` for which `is_wanted` holds.
     fn find_after(self, position: usize, is_wanted: impl Fn(&Action) -> bool) -> Option<usize> {
         let first = position + 1;

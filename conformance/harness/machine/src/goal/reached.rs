@@ -14,7 +14,7 @@ use lookback_client::access::Access;
 use lookback_client::ledger::created_table_pointer;
 use serde_json::Value;
 
-use super::evidence::{Steps, changes_settings, is_change};
+use super::evidence::{StepsWithOrigins, changes_settings, is_change};
 use super::{Goal, PageChange, fields, operations};
 use crate::apply::{REPEATED_SUBJECT, REPORTED_TIME_CLAUSE};
 use crate::definition::LOCAL_INDEX;
@@ -36,7 +36,7 @@ struct Seen {
 impl Script {
     /// Each goal that the program reaches, with the range of steps from its request or its restart to the step that reads the result.
     pub fn goals(&self) -> impl Iterator<Item = (Goal, RangeInclusive<usize>)> {
-        let steps = Steps {
+        let steps = StepsWithOrigins {
             actions: &self.program.steps,
             origins: &self.origins,
         };
@@ -44,7 +44,7 @@ impl Script {
     }
 }
 
-impl Steps<'_> {
+impl StepsWithOrigins<'_> {
     /// Like [`Script::goals`], for the goals whose range begins at `first` or later.
     pub fn goals_from(self, first: usize) -> Vec<(Goal, RangeInclusive<usize>)> {
         let mut reached = Vec::new();

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use lookback_traffic::rng::SeededRng;
 
-use crate::operation::{Export, Name, Number, Period, Scope};
+use crate::operation::{Export, ExportScope, IncrementalPeriod, Name, Number};
 use crate::random::Random;
 use crate::state::State;
 use crate::time::{BAND_S, INSTANT_S};
@@ -167,13 +167,13 @@ impl State {
         from: Number,
         to: Number,
     ) -> Option<Export> {
-        let period = Period {
+        let period = IncrementalPeriod {
             from,
             to,
             has_old_images: !rng.one_in(4),
         };
-        let preferred = self.any_export(rng, name, Scope::Period(period));
-        let fallback = self.any_export(rng, name, Scope::between(from, to));
+        let preferred = self.any_export(rng, name, ExportScope::Period(period));
+        let fallback = self.any_export(rng, name, ExportScope::between(from, to));
         let mut exports = [preferred, fallback].into_iter();
         exports.find(|&export| self.records(export).is_some())
     }

@@ -11,7 +11,7 @@ use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
 use crate::apply::ItemsCheck;
-use crate::operation::{Export, Name, Number, Operation, Scope, Source};
+use crate::operation::{Export, ExportScope, Name, Number, Operation, RestoreSource};
 use crate::random::Random;
 use crate::step::{define, read_export_files, variable};
 use crate::time::{BAND_S, INSTANT_S};
@@ -62,10 +62,10 @@ impl Machine {
             instants.extend(last);
         }
         for instant in instants {
-            self.recover_with_any_overrides(rng, Source::Instant { table, instant });
+            self.recover_with_any_overrides(rng, RestoreSource::Instant { table, instant });
         }
         if restores_latest_time {
-            self.recover_with_any_overrides(rng, Source::Latest(table));
+            self.recover_with_any_overrides(rng, RestoreSource::Latest(table));
         }
     }
 
@@ -78,13 +78,13 @@ impl Machine {
         count: usize,
     ) {
         let earlier = self.state.earlier_instants(rng, table, BAND_S, count);
-        let mut scopes: Vec<Scope> = earlier.into_iter().map(Scope::Instant).collect();
+        let mut scopes: Vec<ExportScope> = earlier.into_iter().map(ExportScope::Instant).collect();
         let last_scope = match last {
             // On a real clock, writes may have followed the last instant.
-            Some(instant) if !self.state.has_real_clock() => Scope::Instant(instant),
-            _ => Scope::Present,
+            Some(instant) if !self.state.has_real_clock() => ExportScope::Instant(instant),
+            _ => ExportScope::Present,
         };
-        scopes.push(rng.one_of(&[Scope::Present, last_scope]));
+        scopes.push(rng.one_of(&[ExportScope::Present, last_scope]));
         for scope in scopes {
             let export = self.state.any_export(rng, table, scope);
             self.recover(&Operation::Export(export));
@@ -116,7 +116,7 @@ impl Machine {
     fn export_in_parts(&mut self, edge: Number) -> bool {
         let whole = self.state.exports.len() - 1;
         let request = self.state.export(whole).request;
-        let Scope::Period(period) = request.scope else {
+        let ExportScope::Period(period) = request.scope else {
             return false;
         };
         // Records can be joined only if they have both images, and none was filtered out.
@@ -163,7 +163,7 @@ impl Machine {
     /// step save the records in a variable, which the caller needs.
     fn unpredictable_part(&self, whole: Export, from: Number, to: Number) -> Option<Operation> {
         let part = Export {
-            scope: Scope::between(from, to),
+            scope: ExportScope::between(from, to),
             is_open_ended: false,
             ..whole
         };

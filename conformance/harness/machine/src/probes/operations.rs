@@ -8,21 +8,21 @@ use lookback_cases::case::step::OtherCaller;
 use serde_json::json;
 
 use crate::attribute::{Attribute, Scalar};
-use crate::definition::{CAPACITY_UNITS, Definition, GLOBAL_INDEX, Index};
-use crate::object::{Encoding, Format};
+use crate::definition::{CAPACITY_UNITS, Definition, GLOBAL_INDEX, IndexDefinition};
+use crate::object::{ImportEncoding, ImportFormat};
 use crate::operation::Operation::{
     self, Await, AwaitRestorable, Configure, CreateBackup, DeleteTable, Namesake, Repeat, Restore,
     SaveInstant, Wait,
 };
-use crate::operation::{Export, Number, Overrides, Scope, Setting, Source};
-use crate::options::Options;
+use crate::operation::{Export, ExportScope, Number, Overrides, RestoreSource, Setting};
+use crate::options::RequestOptions;
 use crate::sample::{
     KEYS, TABLE, create_table, import, item, key, object, put, with_expiry, write_and_capture,
 };
-use crate::selection::{Expressions, Filter};
+use crate::selection::{ExportFilter, Expressions};
 use crate::state::expiry::EXPIRES;
 use crate::time::{BAND_S, EXPIRY_WAIT_S, INSTANT_S, PERIOD_S_MIN};
-use crate::write::{ItemAction, Route, Write};
+use crate::write::{ItemAction, ItemWrite, Route};
 use crate::{Feature, Item, Path};
 
 const INDEX_KEYS: [Attribute; 2] = [
@@ -30,13 +30,13 @@ const INDEX_KEYS: [Attribute; 2] = [
     Attribute::new("g", Scalar::S),
 ];
 
-const FIRST_BACKUP: Source = Source::Backup(0);
+const FIRST_BACKUP: RestoreSource = RestoreSource::Backup(0);
 const FIRST_INSTANT: Number = 0;
 const FIRST_TOKEN: Number = 1;
 
 /// The operations of a feature's probe. If the service `has_backups`, the probe of a setting takes one first.
 pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
-    let full_export = Export::plain(TABLE, Scope::Present);
+    let full_export = Export::plain(TABLE, ExportScope::Present);
     let configured = |setting| change_of_setting(setting, has_backups);
     match feature {
         Feature::Backups => recovery_after_deletion(Path::Backup),
@@ -45,25 +45,29 @@ pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
         Feature::IncrementalExports => recovery_after_deletion(Path::Incremental),
         Feature::SystemBackups => on_recoverable_items(Path::SystemBackup, [check_present()]),
 
-        Feature::Imports => import_of(Format::Json, None, Options::default()),
-        Feature::IonImports => import_of(Format::Ion, None, Options::default()),
-        Feature::CsvImports => import_of(Format::Csv, None, Options::default()),
-        Feature::ZstdImports => import_of(Format::Json, Some(Compress::Zstd), Options::default()),
-        Feature::ImportOptions => import_of(Format::Json, None, Options::FULLEST),
+        Feature::Imports => import_of(ImportFormat::Json, None, RequestOptions::default()),
+        Feature::IonImports => import_of(ImportFormat::Ion, None, RequestOptions::default()),
+        Feature::CsvImports => import_of(ImportFormat::Csv, None, RequestOptions::default()),
+        Feature::ZstdImports => import_of(
+            ImportFormat::Json,
+            Some(Compress::Zstd),
+            RequestOptions::default(),
+        ),
+        Feature::ImportOptions => import_of(ImportFormat::Json, None, RequestOptions::FULLEST),
         Feature::GzipMembers => import_in_parts(Compress::Gzip),
         Feature::ZstdFrames => import_in_parts(Compress::Zstd),
 
-        Feature::IonExports => exports([full_export.in_format(Format::Ion)]),
+        Feature::IonExports => exports([full_export.in_format(ImportFormat::Ion)]),
         Feature::FilteredExports => exports([
             with_plain_filter(full_export),
             with_every_expression(with_plain_filter(full_export)),
         ]),
-        Feature::ExportOptions => {
-            exports([Options::FULLEST, Options::SHORTEST].map(|options| Export {
+        Feature::ExportOptions => exports([RequestOptions::FULLEST, RequestOptions::SHORTEST].map(
+            |options| Export {
                 options,
                 ..full_export
-            }))
-        }
+            },
+        )),
         Feature::OpenPeriods => open_ended_export(),
 
         Feature::RestoreOptions => restore_with_every_option(),
@@ -77,7 +81,7 @@ pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
             let transaction = Operation::Write(increment(Route::TRANSACTION_WITH_TOKEN));
             on_plain_table([transaction, Repeat(FIRST_TOKEN)])
         }
-        Feature::Arns => on_plain_table([Operation::Write(Write {
+        Feature::Arns => on_plain_table([Operation::Write(ItemWrite {
             by_arn: true,
             ..increment(Route::Single)
         })]),
@@ -114,16 +118,16 @@ fn two_items() -> Vec<Item> {
     vec![item("a", "first"), item("k1", "first")]
 }
 
-fn global_index() -> Index {
-    Index::global(GLOBAL_INDEX, INDEX_KEYS.to_vec())
+fn global_index() -> IndexDefinition {
+    IndexDefinition::global(GLOBAL_INDEX, INDEX_KEYS.to_vec())
 }
 
-fn local_index() -> Index {
-    Index::local(INDEX_KEYS.to_vec())
+fn local_index() -> IndexDefinition {
+    IndexDefinition::local(INDEX_KEYS.to_vec())
 }
 
-fn increment(route: Route) -> Write {
-    Write::new(route, TABLE, [ItemAction::increment(key("a"))])
+fn increment(route: Route) -> ItemWrite {
+    ItemWrite::new(route, TABLE, [ItemAction::increment(key("a"))])
 }
 
 /// Writes two items, makes them recoverable by `path` (for example, by taking a backup), and then performs the `further` operations.
@@ -138,7 +142,7 @@ fn on_recoverable_items(
 
 /// Creates a table with one item, performs the `further` operations, and compares everything that can be read or recovered.
 fn on_table_with(
-    indexes: Vec<Index>,
+    indexes: Vec<IndexDefinition>,
     further: impl IntoIterator<Item = Operation>,
 ) -> Vec<Operation> {
     let definition = Definition {
@@ -165,18 +169,25 @@ fn recovery_after_deletion(path: Path) -> Vec<Operation> {
     on_recoverable_items(path, [deletion, Operation::check(instant_count)])
 }
 
-fn import_of(format: Format, compression: Option<Compress>, options: Options) -> Vec<Operation> {
+fn import_of(
+    format: ImportFormat,
+    compression: Option<Compress>,
+    options: RequestOptions,
+) -> Vec<Operation> {
     import(
-        object(&Encoding::new(format, compression), two_items()),
+        object(&ImportEncoding::new(format, compression), two_items()),
         options,
     )
 }
 
 /// Imports an object in which each of the two items is compressed by itself.
 fn import_in_parts(compression: Compress) -> Vec<Operation> {
-    let mut object = object(&Encoding::new(Format::Json, Some(compression)), two_items());
+    let mut object = object(
+        &ImportEncoding::new(ImportFormat::Json, Some(compression)),
+        two_items(),
+    );
     object.layout.is_flushed = true;
-    import(object, Options::default())
+    import(object, RequestOptions::default())
 }
 
 /// Runs the exports one after another.
@@ -189,7 +200,7 @@ fn exports(exports: impl IntoIterator<Item = Export>) -> Vec<Operation> {
 }
 
 fn with_plain_filter(mut export: Export) -> Export {
-    export.filter = Some(Filter {
+    export.filter = Some(ExportFilter {
         expressions: Expressions {
             has_filter: true,
             has_projection: false,
@@ -213,7 +224,7 @@ fn open_ended_export() -> Vec<Operation> {
     let end = FIRST_INSTANT + 2;
     let export = Export {
         is_open_ended: true,
-        ..Export::plain(TABLE, Scope::between(FIRST_INSTANT, end))
+        ..Export::plain(TABLE, ExportScope::between(FIRST_INSTANT, end))
     };
     let further = [Wait(PERIOD_S_MIN), SaveInstant, Operation::Export(export)];
     on_recoverable_items(Path::Incremental, further)
@@ -230,7 +241,7 @@ fn restore_of_first_backup(overrides: Overrides) -> Operation {
 fn restore_with_every_option() -> Vec<Operation> {
     let restore = restore_of_first_backup(Overrides {
         is_on_demand: true,
-        options: Options::FULLEST,
+        options: RequestOptions::FULLEST,
         ..Overrides::default()
     });
     on_recoverable_items(Path::Backup, [restore, Await])
@@ -276,7 +287,7 @@ fn restore_of_recent_instant() -> Vec<Operation> {
         SaveInstant,
         Wait(INSTANT_S),
         put(item("b", "first")),
-        Operation::restore(Source::Instant {
+        Operation::restore(RestoreSource::Instant {
             table: TABLE,
             instant: FIRST_INSTANT,
         }),
@@ -300,7 +311,7 @@ fn every_optional_setting() -> Vec<Operation> {
         Operation::CreateTable {
             name: TABLE,
             definition: Definition::of(&KEYS),
-            options: Options::FULLEST,
+            options: RequestOptions::FULLEST,
             fields: json!({ "Tags": [{ "Key": "team", "Value": "a" }] }),
         },
         change(json!({ "TableClass": "STANDARD_INFREQUENT_ACCESS" })),

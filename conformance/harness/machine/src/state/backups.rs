@@ -4,7 +4,7 @@
 //! table with point-in-time recovery is deleted.
 
 use super::State;
-use super::tables::{Shape, Snapshot, Table};
+use super::tables::{Shape, Snapshot, TableFacts};
 use crate::operation::Number;
 use crate::time::{CHANGE_S_MAX, DAY_S, JOB_S_MAX, RETENTION_DAYS, RETENTION_S, Time};
 use crate::{Feature, Known};
@@ -109,12 +109,12 @@ impl State {
     }
 
     /// Whether the deletion of a table leaves a SYSTEM backup.
-    pub fn leaves_backup(&self, table: &Table) -> bool {
+    pub fn leaves_backup(&self, table: &TableFacts) -> bool {
         table.window.is_some() && self.has(Feature::SystemBackups)
     }
 
     /// When a table of the same name was last deleted, if the SYSTEM backups of the two have to be told apart.
-    pub fn previous_deletion_s(&self, table: &Table) -> Option<i64> {
+    pub fn previous_deletion_s(&self, table: &TableFacts) -> Option<i64> {
         if !self.leaves_backup(table) {
             return None;
         }

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::State;
-use super::tables::Table;
+use super::tables::TableFacts;
 use crate::Item;
 use crate::step::variable;
 use crate::time::{CHANGE_S_MAX, DAY_S, EXPIRY_WAIT_S, Time};
@@ -67,7 +67,7 @@ impl Spelling {
     }
 }
 
-impl Table {
+impl TableFacts {
     /// When an item of this table expires. `None` if it never does. `expiries` has the time for each text of a time to live.
     fn expiry(&self, expiries: &BTreeMap<String, Time>, item: &Item, now: Time) -> Option<Time> {
         let attribute = self.expiry_attribute?;

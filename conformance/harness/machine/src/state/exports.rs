@@ -10,9 +10,9 @@ use super::tables::Snapshot;
 use crate::canonical::is_same_item;
 use crate::contents::TableContents;
 use crate::definition::Definition;
-use crate::history::{Interval, Record};
-use crate::operation::{Export, Name, Number, Period, Scope};
-use crate::selection::{EXPRESSION_FIELDS, Selection};
+use crate::history::{PeriodRecord, ReadInterval};
+use crate::operation::{Export, ExportScope, IncrementalPeriod, Name, Number};
+use crate::selection::{EXPRESSION_FIELDS, ReadExpressions};
 use crate::step::without_nulls;
 use crate::time::{BAND_S, DAY_S, JOB_S_MAX, PERIOD_S_MIN, Time};
 use crate::{Item, Known};
@@ -36,15 +36,15 @@ pub(crate) struct Exported {
 }
 
 impl Export {
-    fn selection(&self, definition: &Definition) -> Selection {
+    fn selection(&self, definition: &Definition) -> ReadExpressions {
         match self.filter {
             Some(filter) => filter.selection(definition),
-            None => Selection::everything(),
+            None => ReadExpressions::everything(),
         }
     }
 }
 
-impl Record {
+impl PeriodRecord {
     /// Whether the item is the same at the start and at the end of the export period.
     fn is_unchanged(&self) -> bool {
         match (&self.old, &self.new) {
@@ -56,13 +56,13 @@ impl Record {
 
     /// Whether an export with this filter has the record. The filter sees the latest image (EXPORT-INCR-027), which for a deleted item
     /// is the old one.
-    fn is_selected_by(&self, selection: &Selection) -> bool {
+    fn is_selected_by(&self, selection: &ReadExpressions) -> bool {
         let latest = self.new.as_deref().or(self.old.as_deref());
         latest.is_some_and(|image| selection.view(image).is_some())
     }
 
     /// The record as a step expects it of an export of `period`: with its key, and those images that exist and were requested.
-    fn expected_json(&self, period: Period) -> Value {
+    fn expected_json(&self, period: IncrementalPeriod) -> Value {
         let old = self.old.as_deref().filter(|_| period.has_old_images);
         let new = self.new.as_deref();
         without_nulls(json!({ "keys": *self.key, "old": old, "new": new }))
@@ -100,7 +100,7 @@ impl State {
     pub fn can_extend_to_present(&self, name: Name, from: Number, to: Number) -> bool {
         let table = self.existing(name);
         let quiet_since_s = self.instant(to).s_min - BAND_S;
-        let total_write_count = table.history.write_count(Interval::END.to_s);
+        let total_write_count = table.history.write_count(ReadInterval::END.to_s);
         let has_later_writes = table.history.write_count(quiet_since_s) < total_write_count;
         let may_expire_items = table.expiry_attribute.is_some();
         // The service may choose the end as late as the end of the job.
@@ -110,7 +110,7 @@ impl State {
 
     /// The records of an incremental export. `None` if they are uncertain, or if it is a full export.
     pub fn records(&self, export: Export) -> Option<Vec<Value>> {
-        let Scope::Period(period) = export.scope else {
+        let ExportScope::Period(period) = export.scope else {
             return None;
         };
         if !self.is_valid_period(export.table, period.from, period.to) {

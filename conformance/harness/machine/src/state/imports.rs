@@ -11,8 +11,8 @@ use crate::attribute::Scalar;
 use crate::canonical::key_id;
 use crate::contents::{KeyEntry, TableContents};
 use crate::definition::Definition;
-use crate::object::{Format, Object};
-use crate::operation::{Files, Import, Location, Number};
+use crate::object::{ImportFormat, Object};
+use crate::operation::{Import, ImportFiles, Location, Number};
 
 /// The expected result of an import.
 pub(crate) struct Imported {
@@ -26,8 +26,8 @@ impl State {
     pub fn imported(&self, import: &Import) -> Option<Imported> {
         let definition = &import.definition;
         let items = match &import.files {
-            Files::Uploaded(location) => self.uploaded_items(location, definition)?,
-            Files::OfExport(number) => self.certain_items_of_export(*number)?,
+            ImportFiles::Uploaded(location) => self.uploaded_items(location, definition)?,
+            ImportFiles::OfExport(number) => self.certain_items_of_export(*number)?,
         };
         let mut entries = BTreeMap::new();
         let mut is_valid = true;
@@ -70,7 +70,7 @@ impl State {
             .attributes()
             .iter()
             .any(|it| it.kind == Scalar::B);
-        if location.encoding.format == Format::Csv && has_binary_key {
+        if location.encoding.format == ImportFormat::Csv && has_binary_key {
             return None;
         }
         let mut items = Vec::new();

@@ -9,7 +9,7 @@ use crate::contents::TableContents;
 use crate::operation::{Name, Number};
 
 #[derive(Clone)]
-pub(crate) enum Job {
+pub(crate) enum StartedJob {
     Backup(Number),
     Export(Number),
     Restore {
@@ -35,7 +35,7 @@ pub(crate) struct NewTable {
     pub origin: Origin,
 }
 
-impl Job {
+impl StartedJob {
     pub fn new_table(&self) -> Option<&NewTable> {
         match self {
             Self::Backup(_) | Self::Export(_) => None,
@@ -47,12 +47,12 @@ impl Job {
 impl State {
     /// Whether a running job is making the table of this full name.
     pub fn is_creating_table(&self, full_name: &str) -> bool {
-        let mut tables = self.jobs.iter().filter_map(Job::new_table);
+        let mut tables = self.jobs.iter().filter_map(StartedJob::new_table);
         tables.any(|table| table.full_name == full_name)
     }
 
     pub fn is_exporting(&self, export: Number) -> bool {
         let mut jobs = self.jobs.iter();
-        jobs.any(|job| matches!(job, Job::Export(number) if *number == export))
+        jobs.any(|job| matches!(job, StartedJob::Export(number) if *number == export))
     }
 }

@@ -13,16 +13,16 @@ use crate::Known;
 use crate::attribute::Attribute;
 use crate::contents::TableContents;
 use crate::definition::Definition;
-use crate::history::{History, Interval};
+use crate::history::{ReadInterval, TableHistory};
 use crate::operation::Name;
 
 #[derive(Clone)]
-pub(crate) struct Table {
+pub(crate) struct TableFacts {
     pub name: Name,
     pub shape: Shape,
     /// When its indexes or its capacity last changed.
     pub reshaped_s: Option<i64>,
-    pub history: History,
+    pub history: TableHistory,
     /// `None` while its point-in-time recovery is off.
     pub window: Option<Window>,
     /// The attribute of its time to live, while that is on.
@@ -55,10 +55,10 @@ pub(crate) struct Shape {
 pub(crate) struct Snapshot {
     /// The table's position in the state.
     pub table: usize,
-    pub interval: Interval,
+    pub interval: ReadInterval,
 }
 
-impl Table {
+impl TableFacts {
     pub fn definition(&self) -> &Definition {
         &self.shape.definition
     }
@@ -100,7 +100,7 @@ impl State {
     }
 
     /// The table that has this name now.
-    pub fn table(&self, name: Name) -> Option<&Table> {
+    pub fn table(&self, name: Name) -> Option<&TableFacts> {
         self.tables.get(*self.positions.get(name)?)
     }
 
@@ -110,12 +110,12 @@ impl State {
 
     /// Like [`Self::table`], for a table that is known to exist.
     #[track_caller]
-    pub fn existing(&self, name: Name) -> &Table {
+    pub fn existing(&self, name: Name) -> &TableFacts {
         self.table(name).known("a table")
     }
 
     #[track_caller]
-    pub fn existing_mut(&mut self, name: Name) -> &mut Table {
+    pub fn existing_mut(&mut self, name: Name) -> &mut TableFacts {
         let position = self.position(name);
         self.tables.get_mut(position).known("a table")
     }
@@ -127,12 +127,12 @@ impl State {
     }
 
     /// The tables that have or had this name.
-    pub fn tables_named(&self, name: Name) -> impl Iterator<Item = &Table> {
+    pub fn tables_named(&self, name: Name) -> impl Iterator<Item = &TableFacts> {
         self.tables.iter().filter(move |table| table.name == name)
     }
 
     /// The table of a snapshot, which may have been deleted since.
-    pub fn table_of(&self, snapshot: Snapshot) -> &Table {
+    pub fn table_of(&self, snapshot: Snapshot) -> &TableFacts {
         let table = self.tables.get(snapshot.table);
         table.known("the table of a snapshot")
     }
@@ -141,7 +141,7 @@ impl State {
     pub fn snapshot(&self, name: Name, at_s: i64, tolerance_s: i64) -> Snapshot {
         Snapshot {
             table: self.position(name),
-            interval: Interval::around(at_s, tolerance_s),
+            interval: ReadInterval::around(at_s, tolerance_s),
         }
     }
 
@@ -152,12 +152,12 @@ impl State {
     /// Adds a table that begins with these contents.
     pub fn add_table(&mut self, name: Name, shape: Shape, contents: TableContents) {
         let is_copy = !contents.entries.is_empty();
-        let mut history = History::default();
+        let mut history = TableHistory::default();
         for entry in contents.entries {
             history.record(&entry.key, self.now.s_min, entry.candidates);
         }
         self.positions.insert(name, self.tables.len());
-        self.tables.push(Table {
+        self.tables.push(TableFacts {
             name,
             shape,
             reshaped_s: None,

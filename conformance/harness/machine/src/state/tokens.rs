@@ -6,7 +6,7 @@ use super::State;
 use super::exports::DESCRIBED_S_MAX;
 use crate::operation::{Export, Name, Number};
 use crate::time::{BAND_S, HOUR_S, TRANSACTION_TOKEN_S, Time};
-use crate::write::Write;
+use crate::write::ItemWrite;
 
 /// How long a service knows the token of an export or an import (EXPORT-API-003, IMPORT-037). The time counts from the end of the
 /// job, which comes before the program's next wait.
@@ -25,7 +25,7 @@ pub(crate) struct RepeatableRequest {
 
 #[derive(Clone)]
 pub(crate) enum SentKind {
-    Transaction(Write),
+    Transaction(ItemWrite),
     Export(SentExport),
     Import(SentImport),
 }

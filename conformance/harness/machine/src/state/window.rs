@@ -5,7 +5,7 @@
 use super::State;
 use super::tables::{Shape, Snapshot};
 use crate::Known;
-use crate::history::Interval;
+use crate::history::ReadInterval;
 use crate::operation::{Name, Number};
 use crate::time::{BAND_S, DAY_S, INSTANT_S, JOB_S_MAX, RETENTION_DAYS, RETENTION_S, Time};
 
@@ -99,7 +99,7 @@ impl State {
                 Some(restorable_s) => restorable_s.max(since_s),
                 None => since_s,
             };
-            snapshot.interval.from_s = Interval::around(oldest_s, INSTANT_S).from_s;
+            snapshot.interval.from_s = ReadInterval::around(oldest_s, INSTANT_S).from_s;
         }
         snapshot
     }
@@ -109,7 +109,7 @@ impl State {
         let restorable_s = self.restorable_s.known("a restorable time");
         Snapshot {
             table: self.position(name),
-            interval: Interval {
+            interval: ReadInterval {
                 // Writes up to and including `restorable_s` are certain to be restored, so the doubt begins a second later.
                 from_s: restorable_s + 1,
                 to_s: self.now.s_min + INSTANT_S,

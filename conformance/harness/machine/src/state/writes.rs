@@ -11,7 +11,7 @@ use crate::attribute::Scalar;
 use crate::canonical::{is_same_item, key_id};
 use crate::contents::PossibleItems;
 use crate::operation::Name;
-use crate::write::{Edit, ItemAction, LARGE, RACED, Route, Write};
+use crate::write::{AttributeEdit, ItemAction, ItemWrite, LARGE, RACED, Route};
 
 /// What a key may hold after a write.
 pub(crate) struct WriteResult {
@@ -55,7 +55,7 @@ impl State {
     }
 
     /// The result for each item that a request writes. `None` unless all its changes are valid, and have different keys.
-    pub fn predict_write(&self, write: &Write) -> Option<Vec<WriteResult>> {
+    pub fn predict_write(&self, write: &ItemWrite) -> Option<Vec<WriteResult>> {
         let mut results = Vec::new();
         let mut keys = BTreeSet::new();
         for change in &write.changes {
@@ -90,7 +90,7 @@ impl State {
 
     /// Whether the last change of a request is certain to be invalid. It is if it puts a value of the wrong type into the key of an
     /// index, or appends to a list that the item lacks.
-    pub fn is_certain_to_reject(&self, write: &Write) -> bool {
+    pub fn is_certain_to_reject(&self, write: &ItemWrite) -> bool {
         let Some(change) = write.changes.last() else {
             return false;
         };
@@ -114,19 +114,22 @@ impl State {
         let put = ItemAction::Put(item.clone());
         let key = self.predict_change(Route::Single, table, &put)?.key;
         // An update may come first, and is rejected if it leaves an item that an index cannot take.
-        let update = ItemAction::update(key, [(RACED, Edit::Set(Scalar::S.value("a")))]);
+        let update = ItemAction::update(key, [(RACED, AttributeEdit::Set(Scalar::S.value("a")))]);
         Some(self.predict_change(Route::Single, table, &update)?.key)
     }
 }
 
 /// Whether one of the edits appends to an attribute that none of the `candidates` of its item has.
-fn appends_to_missing_list(edits: &BTreeMap<&str, Edit>, candidates: &[Option<Rc<Item>>]) -> bool {
+fn appends_to_missing_list(
+    edits: &BTreeMap<&str, AttributeEdit>,
+    candidates: &[Option<Rc<Item>>],
+) -> bool {
     for (&name, edit) in edits {
         let may_exist = candidates
             .iter()
             .flatten()
             .any(|item| item.contains_key(name));
-        if matches!(edit, Edit::Append(_)) && !may_exist {
+        if matches!(edit, AttributeEdit::Append(_)) && !may_exist {
             return true;
         }
     }

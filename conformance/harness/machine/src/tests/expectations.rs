@@ -9,20 +9,20 @@ use super::{machine_after, steps};
 use crate::Item;
 use crate::attribute::{Scalar, with_attributes};
 use crate::canonical::canonical;
-use crate::history::Interval;
-use crate::object::{Encoding, Format};
+use crate::history::ReadInterval;
+use crate::object::{ImportEncoding, ImportFormat};
 use crate::operation::Operation::{
     self, CheckExpiry, Configure, CreateBackup, DefineExpiry, DeleteTable, Repeat, SaveInstant,
     Upload, Wait,
 };
 use crate::operation::Setting;
-use crate::options::Options;
+use crate::options::RequestOptions;
 use crate::sample::{TABLE, import, item, key, object, put};
 use crate::state::State;
 use crate::state::expiry::Spelling;
 use crate::state::tables::Snapshot;
 use crate::time::DAY_S;
-use crate::write::{ItemAction, Route, Write};
+use crate::write::{ItemAction, ItemWrite, Route};
 
 /// For each restored or imported table, the fields of its step that say which items it has to have.
 fn copies(operations: impl IntoIterator<Item = Operation>) -> Vec<Value> {
@@ -119,8 +119,11 @@ fn either_of_two_imported_items_may_win_but_not_their_mixture() {
         with_attributes(&key("a"), attributes)
     };
     let forbidden = |items: [Item; 2]| {
-        let object = object(&Encoding::uncompressed(Format::Json), items.into());
-        copies(import(object, Options::default()))[0]["lack"][0].clone()
+        let object = object(
+            &ImportEncoding::uncompressed(ImportFormat::Json),
+            items.into(),
+        );
+        copies(import(object, RequestOptions::default()))[0]["lack"][0].clone()
     };
     let mixture = item_with(&["x", "y"]);
     assert_eq!(
@@ -134,7 +137,7 @@ fn either_of_two_imported_items_may_win_but_not_their_mixture() {
 fn a_repeated_transaction_counts_again_only_after_its_ten_minutes() {
     let counter_after = |wait_s| {
         let increment = ItemAction::increment(key("a"));
-        let transaction = Write::new(Route::TRANSACTION_WITH_TOKEN, TABLE, [increment]);
+        let transaction = ItemWrite::new(Route::TRANSACTION_WITH_TOKEN, TABLE, [increment]);
         let mut machine = machine_after(
             State::default(),
             [Operation::Write(transaction), Wait(wait_s)],
@@ -179,9 +182,9 @@ fn an_item_expires_only_by_the_current_attribute_and_within_five_years() {
 
 #[test]
 fn no_object_begins_like_utf_16() {
-    let encoding = Encoding {
+    let encoding = ImportEncoding {
         header_list: Some(vec!["pk", "sk"]),
-        ..Encoding::uncompressed(Format::Csv)
+        ..ImportEncoding::uncompressed(ImportFormat::Csv)
     };
     let can_upload = |name| {
         let upload = Upload(object(&encoding, vec![key(name)]));
@@ -196,6 +199,6 @@ fn no_object_begins_like_utf_16() {
 fn a_snapshot_of_no_table_is_not_taken_for_an_empty_one() {
     State::default().contents(Snapshot {
         table: 0,
-        interval: Interval::END,
+        interval: ReadInterval::END,
     });
 }

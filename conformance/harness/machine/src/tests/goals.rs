@@ -8,7 +8,7 @@ use lookback_cases::program::Action;
 use serde_json::Value;
 
 use super::{FULL_DATA, SEED, SMALL_DATA};
-use crate::{Api, Feature, Goal, Group, Plan};
+use crate::{Api, Feature, Goal, GoalGroup, Plan};
 
 const FAULTS: [Fault; 6] = [
     Fault::CleanStop,
@@ -84,7 +84,7 @@ fn each_fault_has_a_short_first_program_that_needs_no_feature() {
         assert!(plan.features.is_empty() && script.program.steps.len() < 100);
         groups.extend(script.goals().map(|(goal, _)| goal.group()));
     }
-    assert!(groups.is_superset(&Group::of_faults(&FAULTS).into_iter().collect()));
+    assert!(groups.is_superset(&GoalGroup::of_faults(&FAULTS).into_iter().collect()));
 }
 
 #[test]

@@ -4,13 +4,13 @@ use serde_json::json;
 
 use super::{SEED, SMALL_DATA, machine_after};
 use crate::operation::Operation::{self, Await, SaveInstant, Wait};
-use crate::operation::Source;
+use crate::operation::RestoreSource;
 use crate::sample::{TABLE, key, put};
 use crate::state::State;
 use crate::time::{INSTANT_S, LAG_WAIT_S, NO_LAG_WAIT_S};
 use crate::{Feature, Plan};
 
-const FIRST_INSTANT: Source = Source::Instant {
+const FIRST_INSTANT: RestoreSource = RestoreSource::Instant {
     table: TABLE,
     instant: 0,
 };

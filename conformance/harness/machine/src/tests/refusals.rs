@@ -5,7 +5,7 @@ use lookback_cases::json::Json;
 
 use super::machine_after;
 use crate::operation::Operation::{self, CreateBackup, SaveInstant, Wait};
-use crate::operation::Source;
+use crate::operation::RestoreSource;
 use crate::refusal::{Obstacle, PlannedRefusal};
 use crate::sample::TABLE;
 use crate::state::State;
@@ -13,10 +13,14 @@ use crate::time::DAY_S;
 use crate::{Api, Feature};
 
 /// The error that a restore with an obstacle has to get after some operations. `None` if the state lacks that obstacle.
-fn error_of_restore(earlier: &[Operation], source: Source, obstacle: Obstacle) -> Option<String> {
+fn error_of_restore(
+    earlier: &[Operation],
+    source: RestoreSource,
+    obstacle: Obstacle,
+) -> Option<String> {
     let mut machine = machine_after(State::new([Feature::PointInTime]), earlier.to_vec());
     let operation = match source {
-        Source::Backup(_) => Api::RestoreTableFromBackup,
+        RestoreSource::Backup(_) => Api::RestoreTableFromBackup,
         _ => Api::RestoreTableToPointInTime,
     };
     let planned = PlannedRefusal {
@@ -35,7 +39,8 @@ fn error_of_restore(earlier: &[Operation], source: Source, obstacle: Obstacle) -
 
 #[test]
 fn the_state_decides_whether_a_request_is_rejected() {
-    let error = |obstacle| error_of_restore(&[CreateBackup(TABLE)], Source::Backup(0), obstacle);
+    let error =
+        |obstacle| error_of_restore(&[CreateBackup(TABLE)], RestoreSource::Backup(0), obstacle);
     assert_eq!(
         error(Obstacle::TakenName).unwrap(),
         "TableAlreadyExistsException"
@@ -54,7 +59,7 @@ fn an_instant_before_the_window_is_rejected() {
             SaveInstant,
         ];
         // The valid restore uses the second instant. The refusal replaces it by the first, once that has left the window of 35 days.
-        let source = Source::Instant {
+        let source = RestoreSource::Instant {
             table: TABLE,
             instant: 1,
         };

@@ -8,7 +8,7 @@ use crate::attribute::Scalar;
 use crate::step::merged;
 
 #[derive(Clone, Debug)]
-pub(crate) enum Edit {
+pub(crate) enum AttributeEdit {
     Set(Value),
     SetIfAbsent(Value),
     /// Takes the value that another attribute had before the update (ITEM-047).
@@ -27,7 +27,7 @@ pub(crate) enum Edit {
     SetEntry(Value),
 }
 
-impl Edit {
+impl AttributeEdit {
     /// The new value of the attribute `name`, or `None` if it is removed. `before` is the item before the whole update.
     pub fn result(&self, name: &str, before: &Item) -> Result<Option<Value>, Unpredictable> {
         let old = before.get(name);

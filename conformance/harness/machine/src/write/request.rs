@@ -6,7 +6,9 @@ use lookback_cases::program::Call;
 use lookback_traffic::statements::statement;
 use serde_json::{Map, Value, json};
 
-use super::{ABSENT, ALIASED, Change, Condition, Edit, ItemAction, Route, Write};
+use super::{
+    ABSENT, ALIASED, AttributeEdit, ItemAction, ItemChange, ItemWrite, Route, WriteCondition,
+};
 use crate::operation::Name;
 use crate::state::expiry::HARD_EXPIRY_NAMES;
 use crate::step::{call, call_by_name, merged, without_nulls};
@@ -15,7 +17,7 @@ use crate::{Api, Item};
 /// Gives the text by which a request names a table: its full name or its ARN.
 type TableNames<'a> = &'a dyn Fn(Name) -> String;
 
-impl Write {
+impl ItemWrite {
     /// Whether the route can express this write.
     pub fn has_request(&self) -> bool {
         // How tables are named, and the token, make no difference to that.
@@ -36,7 +38,7 @@ impl Write {
         }
     }
 
-    fn single_request(&self, change: &Change, names: TableNames<'_>) -> Option<Call> {
+    fn single_request(&self, change: &ItemChange, names: TableNames<'_>) -> Option<Call> {
         let operation = match change.action {
             ItemAction::Put(_) => Api::PutItem,
             ItemAction::Update { .. } => Api::UpdateItem,
@@ -57,7 +59,7 @@ impl Write {
             let mut condition = if is_last { self.condition } else { None };
             // A ConditionCheck is invalid without a condition.
             if let ItemAction::ConditionCheck(_) = change.action {
-                condition.get_or_insert(Condition::Holds);
+                condition.get_or_insert(WriteCondition::Holds);
             }
             items.push(json!({ change.action.name(): change.input(names, condition) }));
         }
@@ -67,7 +69,7 @@ impl Write {
 
     fn batch(&self, names: TableNames<'_>) -> Call {
         let mut by_table: BTreeMap<String, Vec<Value>> = BTreeMap::new();
-        for Change { table, action } in &self.changes {
+        for ItemChange { table, action } in &self.changes {
             let request = json!({ format!("{}Request", action.name()): action.input() });
             by_table.entry(names(table)).or_default().push(request);
         }
@@ -81,7 +83,7 @@ impl Write {
     }
 }
 
-fn legacy_update(change: &Change, names: TableNames<'_>) -> Option<Call> {
+fn legacy_update(change: &ItemChange, names: TableNames<'_>) -> Option<Call> {
     let ItemAction::Update { key, edits } = &change.action else {
         return None;
     };
@@ -94,7 +96,7 @@ fn legacy_update(change: &Change, names: TableNames<'_>) -> Option<Call> {
     Some(call(Api::UpdateItem, input))
 }
 
-fn execute_statement(change: &Change, names: TableNames<'_>) -> Option<Call> {
+fn execute_statement(change: &ItemChange, names: TableNames<'_>) -> Option<Call> {
     let action = &change.action;
     // A statement is written from the attributes that it sets, or from the key that it deletes.
     let result_on_empty_table = action.result(None).ok()?;
@@ -106,18 +108,18 @@ fn execute_statement(change: &Change, names: TableNames<'_>) -> Option<Call> {
     Some(call_by_name("ExecuteStatement", input))
 }
 
-impl Change {
+impl ItemChange {
     /// Its fields in a single write, or in a transaction.
-    fn input(&self, names: TableNames<'_>, condition: Option<Condition>) -> Value {
+    fn input(&self, names: TableNames<'_>, condition: Option<WriteCondition>) -> Value {
         let more = json!({
             "TableName": names(self.table),
-            "ConditionExpression": condition.map(Condition::expression),
+            "ConditionExpression": condition.map(WriteCondition::expression),
         });
         merged(self.action.input(), more)
     }
 }
 
-impl Condition {
+impl WriteCondition {
     fn expression(self) -> String {
         match self {
             Self::Holds => format!("attribute_not_exists({ABSENT})"),
@@ -147,7 +149,7 @@ impl ItemAction {
     }
 }
 
-fn update_input(key: &Item, edits: &BTreeMap<&'static str, Edit>) -> Value {
+fn update_input(key: &Item, edits: &BTreeMap<&'static str, AttributeEdit>) -> Value {
     let mut by_keyword: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     let mut names = Map::new();
     let mut values = Map::new();

@@ -24,7 +24,7 @@ pub struct EquivalentMessages {
 /// The content of `exploration/messages.json`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct File {
+struct MessagesFile {
     sets: Vec<Set>,
 }
 
@@ -52,7 +52,7 @@ impl EquivalentMessages {
             path: source.display(path),
             reason,
         };
-        let file: File = lookback_files::read(&text, FILE_VERSION)
+        let file: MessagesFile = lookback_files::read(&text, FILE_VERSION)
             .map_err(|error| malformed(error.to_string()))?;
         let mut sets = Vec::new();
         for set in file.sets {

@@ -117,7 +117,7 @@ pub(super) fn wrong_parts(
     let found = comparable(exchange.target, exchange.found, Numbers::Canonical);
     let found_as_written = comparable(exchange.target, exchange.found, Numbers::AsWritten);
 
-    let mut walk = Walk {
+    let mut walk = PartsWalk {
         identifying_members: identifying_members(program),
         operation: &request.operation,
         address: root.clone(),
@@ -195,7 +195,7 @@ impl Exchange<'_> {
 }
 
 /// Descends into two bodies at once, and collects the parts in which they differ.
-struct Walk<'a> {
+struct PartsWalk<'a> {
     /// The members that tell the elements of a list apart.
     identifying_members: Vec<&'a str>,
     operation: &'a str,
@@ -207,22 +207,22 @@ struct Walk<'a> {
 }
 
 /// An element of a list, with an id that is the same on both sides.
-struct Element<'v> {
+struct PairedElement<'v> {
     id: String,
     value: &'v Value,
 }
 
-fn find<'v>(elements: &[Element<'v>], id: &str) -> Option<&'v Value> {
+fn find<'v>(elements: &[PairedElement<'v>], id: &str) -> Option<&'v Value> {
     elements.iter().find(|it| it.id == id).map(|it| it.value)
 }
 
 /// The ids of `elements` that `others` have too, in their order.
-fn common_ids(elements: &[Element<'_>], others: &[Element<'_>]) -> Value {
+fn common_ids(elements: &[PairedElement<'_>], others: &[PairedElement<'_>]) -> Value {
     let common = elements.iter().filter(|it| find(others, &it.id).is_some());
     common.map(|it| it.id.as_str()).collect()
 }
 
-impl Walk<'_> {
+impl PartsWalk<'_> {
     fn compare(&mut self, expected: Option<&Value>, found: Option<&Value>) {
         match (expected, found) {
             _ if expected == found => {}
@@ -264,7 +264,7 @@ impl Walk<'_> {
         let expected = self.identify(expected);
         let found = self.identify(found);
         let extra = found.iter().filter(|it| find(&expected, &it.id).is_none());
-        for Element { id, .. } in expected.iter().chain(extra) {
+        for PairedElement { id, .. } in expected.iter().chain(extra) {
             self.descend(id, ANY, find(&expected, id), find(&found, id));
         }
         let expected_order = common_ids(&expected, &found);
@@ -278,7 +278,7 @@ impl Walk<'_> {
 
     /// Gives each element an id: its key or name. If that is absent or not unique, the count of earlier elements with the same name is
     /// appended.
-    fn identify<'v>(&self, list: &'v [Value]) -> Vec<Element<'v>> {
+    fn identify<'v>(&self, list: &'v [Value]) -> Vec<PairedElement<'v>> {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         let mut elements = Vec::new();
         for value in list {
@@ -290,7 +290,7 @@ impl Walk<'_> {
                 format!("{name}{earlier_count}")
             };
             *earlier_count += 1;
-            elements.push(Element { id, value });
+            elements.push(PairedElement { id, value });
         }
         elements
     }

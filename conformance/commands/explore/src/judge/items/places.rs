@@ -31,28 +31,31 @@ const KEPT_LAST_SEGMENTS: [&str; 12] = [
 ];
 
 /// A place at which two bodies differ, with the value that each has there, if any.
-pub(crate) struct Place<'v> {
+pub(crate) struct DifferingPlace<'v> {
     pub path: Vec<String>,
     pub expected: Option<&'v Value>,
     pub found: Option<&'v Value>,
 }
 
 /// The innermost places at which two bodies differ. Lists of different lengths differ as a whole.
-pub(crate) fn differing_places<'v>(expected: &'v Value, found: &'v Value) -> Vec<Place<'v>> {
-    let mut walk = Walk::default();
+pub(crate) fn differing_places<'v>(
+    expected: &'v Value,
+    found: &'v Value,
+) -> Vec<DifferingPlace<'v>> {
+    let mut walk = PlacesWalk::default();
     walk.compare(Some(expected), Some(found));
     walk.places
 }
 
 /// Descends into two bodies at once.
 #[derive(Default)]
-struct Walk<'v> {
+struct PlacesWalk<'v> {
     /// The path of the values that are being compared.
     path: Vec<String>,
-    places: Vec<Place<'v>>,
+    places: Vec<DifferingPlace<'v>>,
 }
 
-impl<'v> Walk<'v> {
+impl<'v> PlacesWalk<'v> {
     fn compare(&mut self, expected: Option<&'v Value>, found: Option<&'v Value>) {
         if expected == found {
             return;
@@ -74,7 +77,7 @@ impl<'v> Walk<'v> {
                     self.descend(ANY, Some(expected), Some(found));
                 }
             }
-            _ => self.places.push(Place {
+            _ => self.places.push(DifferingPlace {
                 path: self.path.clone(),
                 expected,
                 found,

@@ -23,16 +23,16 @@ use crate::settings::Gate;
 /// The verdict and its reason for each probe that did not pass.
 #[derive(Default)]
 pub(crate) struct ProbeEndings {
-    by_feature: BTreeMap<Feature, Ending>,
+    by_feature: BTreeMap<Feature, ProbeEnding>,
 }
 
 /// How a probe ended that did not pass.
-struct Ending {
+struct ProbeEnding {
     verdict: Verdict,
     why: String,
 }
 
-impl Ending {
+impl ProbeEnding {
     /// `None` if the probe has passed.
     fn of(probe: &Execution) -> Option<Self> {
         match probe.inconclusive_verdict() {
@@ -56,7 +56,7 @@ impl Ending {
 impl ProbeEndings {
     /// Takes note of a probe, in place of an earlier one of the same feature.
     pub fn note(&mut self, feature: Feature, probe: &Execution) {
-        match Ending::of(probe) {
+        match ProbeEnding::of(probe) {
             Some(ending) => self.by_feature.insert(feature, ending),
             None => self.by_feature.remove(&feature),
         };

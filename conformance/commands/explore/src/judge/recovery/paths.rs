@@ -27,7 +27,7 @@ pub struct PathCounts {
 }
 
 /// One recovery, or one read of a live table.
-pub(crate) struct Judged<'a> {
+pub(crate) struct JudgedRecovery<'a> {
     /// `None` for a live table.
     pub path: Option<RecoveryPath>,
     /// What the generator says that the step tests.
@@ -46,7 +46,7 @@ enum Returned {
 
 impl Execution {
     /// The outcome of each recovery and each read of a live table.
-    pub(crate) fn recovery_outcomes(&self, gate: &Gate) -> Vec<Judged<'_>> {
+    pub(crate) fn recovery_outcomes(&self, gate: &Gate) -> Vec<JudgedRecovery<'_>> {
         // A loss is a finding of wrong or unrecoverable data.
         let mut losses = self.findings(gate);
         losses.retain(|it| it.tier == Tier::Data);
@@ -59,7 +59,7 @@ impl Execution {
             let own_losses: Vec<&Finding> =
                 losses.iter().filter(|it| it.step == Some(step)).collect();
             for (path, returned) in outcomes_of_blamed_paths(&own_losses) {
-                judged.push(Judged {
+                judged.push(JudgedRecovery {
                     path,
                     origin,
                     returned,
@@ -71,7 +71,7 @@ impl Execution {
                 continue;
             }
             if self.has_passed(step) && shows_right_items(origin, action, &own_losses) {
-                judged.push(Judged {
+                judged.push(JudgedRecovery {
                     path: origin.path,
                     origin,
                     returned: Returned::RightItems,
@@ -139,7 +139,7 @@ fn needed_features(path: RecoveryPath) -> &'static [Feature] {
 
 impl Summary {
     /// Adds one outcome to the counts of its path. A right recovery also counts as `verified`.
-    pub(crate) fn count(&mut self, judged: &Judged<'_>) {
+    pub(crate) fn count(&mut self, judged: &JudgedRecovery<'_>) {
         let counts = self
             .paths
             .entry(row_name(judged.path).to_owned())

@@ -15,13 +15,13 @@ use super::session::Session;
 use super::twins::read_twin;
 use crate::bind::Bindings;
 use crate::blame;
-use crate::blame::trace::Subject;
+use crate::blame::trace::BlamedRead;
 use crate::case::fault::RESTART;
 use crate::case::paths::compares_data;
 use crate::finding::{Blamed, RecoveryPath};
 use crate::journal::Stop;
 use crate::json::elements;
-use crate::judge::wrong::Compared;
+use crate::judge::wrong::ComparedItems;
 use crate::program::{Action, Program, flattened};
 use crate::run::Answer;
 use crate::run::observe::reads::get_item;
@@ -250,8 +250,8 @@ pub async fn check_sources(session: &mut Session<'_>) {
 /// Whose fault each wrong item of a table or an export is, once the transcript has all that can be had.
 pub async fn blames(
     session: &mut Session<'_>,
-    subject: Subject<'_>,
-    compared: &Compared,
+    subject: BlamedRead<'_>,
+    compared: &ComparedItems,
     expected: Option<&Items>,
 ) -> Vec<Blamed> {
     while let Some(transcript) = session.transcript() {

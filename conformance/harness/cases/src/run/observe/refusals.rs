@@ -21,7 +21,7 @@ const OPERATIONS: [&str; 7] = [
 ];
 
 /// An operation with what its request asks for, whichever table it is about.
-type Form = (String, BTreeSet<String>);
+type RequestForm = (String, BTreeSet<String>);
 
 /// A valid request that was called not implemented, although one of the same form has succeeded.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,8 +35,8 @@ pub struct PartialRefusal {
 #[derive(Debug, Default)]
 pub struct Refusals {
     /// Each form with the first id among the cases that have sent it.
-    served: BTreeMap<Form, String>,
-    refused: BTreeSet<(String, Form)>,
+    served: BTreeMap<RequestForm, String>,
+    refused: BTreeSet<(String, RequestForm)>,
 }
 
 impl Refusals {
@@ -66,7 +66,7 @@ impl Refusals {
     }
 }
 
-fn form_of(request: &Request) -> Option<Form> {
+fn form_of(request: &Request) -> Option<RequestForm> {
     OPERATIONS.contains(&request.operation.as_str()).then(|| {
         let mut fields = BTreeSet::from([format!("{:?}", request.caller)]);
         add_fields(&mut fields, "", &body_of(request));

@@ -11,7 +11,7 @@ use crate::blame::reads::{Repeated, StandIn};
 use crate::equality::are_equal;
 use crate::finding::{Findings, reads_items};
 use crate::journal::Stop;
-use crate::judge::wrong::{Compared, Found};
+use crate::judge::wrong::{ComparedItems, FoundItem};
 use crate::program::Action;
 use crate::run::TABLE_WITHIN_S;
 use crate::run::observe::reads::{delete_item, put_item};
@@ -21,7 +21,7 @@ use crate::run::steps::prepare::create_table;
 use crate::run::steps::table::wait_for_table_status;
 use crate::transcript::control::Control;
 use crate::transcript::evidence::Evidence;
-use crate::transcript::twin::{BATCH_ITEMS_MAX, Event, Recipe, Twin, names_table, renamed};
+use crate::transcript::twin::{BATCH_ITEMS_MAX, Recipe, Twin, TwinEvent, names_table, renamed};
 use crate::transcript::{State, Table};
 
 #[derive(Default)]
@@ -112,8 +112,8 @@ async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: Recip
     }
     for event in recipe.history {
         let writes = match event {
-            Event::Write(write) => vec![write],
-            Event::Expiry(expiry) => {
+            TwinEvent::Write(write) => vec![write],
+            TwinEvent::Expiry(expiry) => {
                 let own =
                     Control::of_scan(key_names.clone(), Ok(session.scan(name, None).await.ok()?));
                 let deletion = |key| delete_item(name, key);
@@ -188,9 +188,9 @@ pub async fn repeat_read(session: &mut Session<'_>, step: &Action, findings: &mu
     let transcript = session.transcript();
     let table = transcript.and_then(|it| it.tables().rfind(|(_, it)| is_read(it)));
     let (state, name) = table.map(|(state, it)| (state, it.name.clone())).unzip();
-    let compared = |it: &Findings| Vec::from_iter(it.0.iter().map(Compared::of_response));
+    let compared = |it: &Findings| Vec::from_iter(it.0.iter().map(ComparedItems::of_response));
     let found = compared(findings);
-    let mut repeated = Repeated::new(state, &found, |it| it.found == Found::Failure);
+    let mut repeated = Repeated::new(state, &found, |it| it.found == FoundItem::Failure);
     let was = session.step_aside(Caller::Own);
     while let Some((stand_in, live)) = next_stand_in(session, &mut repeated, &[]).await {
         let names = [name.as_deref().unwrap_or_default(), &live];

@@ -14,7 +14,7 @@ use crate::finding::{Blamed, Insight, Kind, Wanted};
 use crate::journal::Stop;
 use crate::judge::agreement;
 use crate::judge::listed::{self, ListedItems};
-use crate::judge::wrong::Compared;
+use crate::judge::wrong::ComparedItems;
 use crate::margins::INDEX_WITHIN_S;
 use crate::run::observe::reads::get_item;
 use crate::run::observe::session::Session;
@@ -75,7 +75,7 @@ async fn compare_with_scan(
     state: State,
     index: Option<&str>,
     within_s: f64,
-) -> Result<Compared, Stop> {
+) -> Result<ComparedItems, Stop> {
     let scanned = match session.scan(table, None).await {
         Err(Stop::Fail(findings)) => {
             let unread = findings
@@ -110,7 +110,7 @@ async fn compare_with_scan(
     for key in &keys {
         let answer = session.send(get_item(table, key)).await?;
         if !answer.is_ok() {
-            return Ok(Compared {
+            return Ok(ComparedItems {
                 expected_count: scanned.len(),
                 ..listed::unread(Wanted::Success("GetItem".to_owned()), (&answer).into())
             });

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::export_files::read_export;
 use super::files::{check_s3_data, fail_on_files, into_answer, s3_error};
 use super::generated::export::export_check;
-use crate::blame::trace::Subject;
+use crate::blame::trace::BlamedRead;
 use crate::blame::{self, indirect};
 use crate::case::files::ExportStep;
 use crate::finding::{Finding, Got, StepId, StepKind, Wanted};
@@ -20,7 +20,7 @@ use crate::journal::{Fact, Stop};
 use crate::json::Json;
 use crate::judge::export_content::ExportContent;
 use crate::judge::listed::{ListedItems, compare_records};
-use crate::judge::wrong::Compared;
+use crate::judge::wrong::ComparedItems;
 use crate::judge::{export_files, insight};
 use crate::run::Answer;
 use crate::run::observe::assembled::Assembled;
@@ -104,7 +104,7 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
     let may_have_foreign_files = was_resumed || !session.attempt.plan.separates_exports;
     let mut differences = Vec::new();
     for (compared, items) in comparisons.iter().filter(|(it, _)| !it.wrongs.is_empty()) {
-        let mut blames = blames(session, Subject::Export(arn), compared, items.as_ref()).await;
+        let mut blames = blames(session, BlamedRead::Export(arn), compared, items.as_ref()).await;
         let expects_read = step.lists().any(|(_, list)| list.is_string());
         let transcript = session.transcript().filter(|_| expects_read);
         let of_earlier_read = transcript.and_then(|it| {
@@ -181,7 +181,7 @@ async fn compare_listed_export(
     session: &mut Session<'_>,
     step: &ExportStep,
     document: &Value,
-) -> Result<Vec<(Compared, Option<Items>)>, Stop> {
+) -> Result<Vec<(ComparedItems, Option<Items>)>, Stop> {
     let expected = ListedItems {
         are: session.value(&json!(step.are)).await?,
         contain: session.value(&json!(step.contain)).await?,

@@ -7,13 +7,13 @@ use super::agreement::check_agreement;
 use super::generated::table::check_table;
 use crate::blame;
 use crate::blame::reads::Repeated;
-use crate::blame::trace::Subject;
+use crate::blame::trace::BlamedRead;
 use crate::case::{ItemsStep, generated};
 use crate::finding::Mismatch;
 use crate::journal::Stop;
 use crate::judge::insight;
 use crate::judge::listed::{self, ListedItems};
-use crate::judge::wrong::Compared;
+use crate::judge::wrong::ComparedItems;
 use crate::margins::INDEX_WITHIN_S;
 use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::poll::Poll;
@@ -54,7 +54,7 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
         return Ok(());
     }
     let blames = if index.is_none() {
-        blames(session, Subject::Table(&table), &compared, Some(&items)).await
+        blames(session, BlamedRead::Table(&table), &compared, Some(&items)).await
     } else {
         let state = session.state_of(&table);
         // With the expected entries beside its items, a copy passes on nothing but further ones.
@@ -82,7 +82,7 @@ pub(super) async fn compare_listed(
     index: Option<&str>,
     expected: &ListedItems,
     within_s: f64,
-) -> Result<Compared, Stop> {
+) -> Result<ComparedItems, Stop> {
     let mut poll = Poll::new(session, within_s, None);
     loop {
         let compared = match session.scan(table, index).await {

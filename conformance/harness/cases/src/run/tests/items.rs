@@ -4,12 +4,12 @@ use super::*;
 use crate::bind::records;
 use crate::expectations::KnownDifferences;
 use crate::judge::listed::{ListedItems, compare_records};
-use crate::judge::wrong::Compared;
+use crate::judge::wrong::ComparedItems;
 use crate::pattern::Difference;
 use crate::stored::Failure;
 use crate::stored::wording::difference;
 
-fn differences(compared: Compared) -> Vec<Difference> {
+fn differences(compared: ComparedItems) -> Vec<Difference> {
     compared.findings(&[]).iter().map(difference).collect()
 }
 

@@ -8,8 +8,8 @@ use crate::Api;
 use crate::attribute::{Attribute, Scalar, numbered_key};
 use crate::draw::Draw;
 use crate::goal::Goal;
-use crate::object::{Encoding, Format};
-use crate::operation::{Name, Operation, Restart, RestartLoad};
+use crate::object::{ImportEncoding, ImportFormat};
+use crate::operation::{Name, Operation, RestartLoad, RestartOperation};
 use crate::time::BAND_S;
 use crate::write::ItemAction;
 
@@ -88,7 +88,7 @@ impl Draw {
         let mut definition = self.any_definition(&schema, ALL_INDEXES_PERCENT);
         // A provisioned table would throttle the load.
         definition.capacity_units = None;
-        self.apply(Operation::Restart(Restart {
+        self.apply(Operation::Restart(RestartOperation {
             fault,
             compares_descriptions: true,
             load: Some(RestartLoad {
@@ -107,7 +107,8 @@ impl Draw {
         for item in &mut items {
             self.world.rank_key.set_plain(item, 1);
         }
-        let Some(files) = self.upload_in_one_object(Encoding::uncompressed(Format::Json), &items)
+        let Some(files) =
+            self.upload_in_one_object(ImportEncoding::uncompressed(ImportFormat::Json), &items)
         else {
             return;
         };

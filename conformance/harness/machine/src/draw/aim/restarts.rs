@@ -8,7 +8,7 @@ use lookback_cases::case::fault::Fault;
 use crate::Api;
 use crate::draw::Draw;
 use crate::operation::Operation::{self, Await, Repeat};
-use crate::operation::{Name, Restart};
+use crate::operation::{Name, RestartOperation};
 
 /// How many settings of a table are changed before a restart.
 const CHANGE_COUNT: usize = 6;
@@ -72,7 +72,7 @@ impl Draw {
     /// of the restarts do it.
     fn restart_soon(&mut self, fault: Fault) {
         let compares_descriptions = self.percent_chance(50);
-        self.apply(Operation::Restart(Restart {
+        self.apply(Operation::Restart(RestartOperation {
             fault,
             compares_descriptions,
             load: None,
@@ -80,7 +80,7 @@ impl Draw {
     }
 
     fn restart_at_once(&mut self, fault: Fault) {
-        self.apply(Operation::Restart(Restart {
+        self.apply(Operation::Restart(RestartOperation {
             fault,
             compares_descriptions: false,
             load: None,

@@ -9,11 +9,11 @@ use crate::attribute::{Scalar, numbered_key, with_attributes};
 use crate::draw::Draw;
 use crate::draw::hard::{hard_attributes, lookalikes};
 use crate::draw::keys::{KeyPool, distinct_keys};
-use crate::object::{Encoding, Format};
-use crate::operation::{Export, Name, Operation, Scope};
+use crate::object::{ImportEncoding, ImportFormat};
+use crate::operation::{Export, ExportScope, Name, Operation};
 use crate::random::Random;
 use crate::time::{BAND_S, PERIOD_S_MIN};
-use crate::write::{ALIASED, Condition, Edit, ItemAction, Route, Write};
+use crate::write::{ALIASED, AttributeEdit, ItemAction, ItemWrite, Route, WriteCondition};
 use crate::{Feature, Item, Known};
 
 /// The number of the first key that the bursts of values and of writes generate.
@@ -52,7 +52,7 @@ impl Draw {
                 changes.push(ItemAction::Put(self.any_item(key)));
             }
         }
-        self.change_and_recover(table, &[], Write::batches(table, &changes));
+        self.change_and_recover(table, &[], ItemWrite::batches(table, &changes));
     }
 
     fn import_every_key(&mut self, pool: &KeyPool) {
@@ -61,7 +61,7 @@ impl Draw {
             for key in distinct_keys(&pool.keys) {
                 items.push(self.uploaded_item(key, format));
             }
-            self.import_items(&pool.schema, Encoding::uncompressed(format), &items);
+            self.import_items(&pool.schema, ImportEncoding::uncompressed(format), &items);
         }
     }
 
@@ -86,16 +86,16 @@ impl Draw {
             if self.percent_chance(50) {
                 puts.push(ItemAction::Put(item.clone()));
             } else {
-                let update = ItemAction::update(key, [("a", Edit::Set(value))]);
-                updates.push(Write::single(table, update));
+                let update = ItemAction::update(key, [("a", AttributeEdit::Set(value))]);
+                updates.push(ItemWrite::single(table, update));
             }
             items.push(item);
         }
-        let mut changes = Write::batches(table, &puts);
+        let mut changes = ItemWrite::batches(table, &puts);
         changes.extend(updates);
         self.change_and_recover(table, &earlier, changes);
         for format in self.import_formats(&schema) {
-            self.import_items(&schema, Encoding::uncompressed(format), &items);
+            self.import_items(&schema, ImportEncoding::uncompressed(format), &items);
         }
     }
 
@@ -117,7 +117,7 @@ impl Draw {
                         earlier.push(ItemAction::Put(self.editable_item(&key)));
                     }
                     let action = self.every_action(&key, route).swap_remove(position);
-                    let mut write = Write::new(route, table, [action]);
+                    let mut write = ItemWrite::new(route, table, [action]);
                     write.condition = condition;
                     writes.push(write);
                 }
@@ -128,19 +128,19 @@ impl Draw {
     }
 
     /// The kinds of write request ([`Route`]) that the program may use, each with every condition that it can carry.
-    fn kinds_of_request(&self) -> Vec<(Route, Option<Condition>)> {
+    fn kinds_of_request(&self) -> Vec<(Route, Option<WriteCondition>)> {
         let mut kinds = vec![
             (Route::Batch, None),
             (Route::Single, None),
-            (Route::Single, Some(Condition::Holds)),
-            (Route::Single, Some(Condition::Fails)),
+            (Route::Single, Some(WriteCondition::Holds)),
+            (Route::Single, Some(WriteCondition::Fails)),
         ];
         if self.has(Feature::LegacyUpdates) {
             kinds.push((Route::Legacy, None));
         }
         if self.has(Feature::Transactions) {
             kinds.push((Route::TRANSACTION, None));
-            kinds.push((Route::TRANSACTION, Some(Condition::Fails)));
+            kinds.push((Route::TRANSACTION, Some(WriteCondition::Fails)));
         }
         kinds
     }
@@ -166,22 +166,25 @@ impl Draw {
     fn every_update(&self, key: &Item) -> Vec<ItemAction> {
         let indexed = self.world.group_key;
         let edits = [
-            ("a", Edit::Set(Scalar::S.plain(1))),
-            ("a", Edit::SetIfAbsent(Scalar::S.plain(1))),
-            (ALIASED, Edit::Set(Scalar::S.plain(1))),
-            ("a", Edit::Remove),
-            (indexed.name, Edit::Set(indexed.kind.plain(2))),
-            (indexed.name, Edit::Remove),
+            ("a", AttributeEdit::Set(Scalar::S.plain(1))),
+            ("a", AttributeEdit::SetIfAbsent(Scalar::S.plain(1))),
+            (ALIASED, AttributeEdit::Set(Scalar::S.plain(1))),
+            ("a", AttributeEdit::Remove),
+            (indexed.name, AttributeEdit::Set(indexed.kind.plain(2))),
+            (indexed.name, AttributeEdit::Remove),
             // The sum does not fit a 64-bit float.
-            ("n", Edit::Add(1 << 53)),
-            ("s", Edit::AddToSet("y")),
-            ("s", Edit::DeleteFromSet("x")),
-            ("l", Edit::Append(Scalar::N.plain(3))),
-            ("l", Edit::RemoveFirst),
-            ("m", Edit::SetEntry(Scalar::N.plain(2))),
+            ("n", AttributeEdit::Add(1 << 53)),
+            ("s", AttributeEdit::AddToSet("y")),
+            ("s", AttributeEdit::DeleteFromSet("x")),
+            ("l", AttributeEdit::Append(Scalar::N.plain(3))),
+            ("l", AttributeEdit::RemoveFirst),
+            ("m", AttributeEdit::SetEntry(Scalar::N.plain(2))),
         ];
         let mut updates = Vec::from(edits.map(|edit| ItemAction::update(key.clone(), [edit])));
-        let swap = [("a", Edit::SetFrom("n")), ("n", Edit::SetFrom("a"))];
+        let swap = [
+            ("a", AttributeEdit::SetFrom("n")),
+            ("n", AttributeEdit::SetFrom("a")),
+        ];
         updates.push(ItemAction::update(key.clone(), swap));
         updates
     }
@@ -207,7 +210,7 @@ impl Draw {
 
     /// Writes the `earlier` items, takes a backup, sends the `changes`, and takes another. Then it restores and exports the table as it was
     /// before and after the changes, and exports the changes incrementally.
-    fn change_and_recover(&mut self, table: Name, earlier: &[ItemAction], changes: Vec<Write>) {
+    fn change_and_recover(&mut self, table: Name, earlier: &[ItemAction], changes: Vec<ItemWrite>) {
         // The numbers of the two times that are saved below.
         let before = self.state().next_instant();
         let after = before + 1;
@@ -225,18 +228,18 @@ impl Draw {
         }
 
         // `recover_instant` has already covered full exports in DynamoDB JSON. Add Ion and incremental exports.
-        let full = Export::plain(table, Scope::Present);
-        let incremental = Export::plain(table, Scope::between(before, after));
-        self.export_if_offered(Feature::Exports, full.in_format(Format::Ion));
+        let full = Export::plain(table, ExportScope::Present);
+        let incremental = Export::plain(table, ExportScope::between(before, after));
+        self.export_if_offered(Feature::Exports, full.in_format(ImportFormat::Ion));
         self.export_if_offered(Feature::IncrementalExports, incremental);
         self.export_if_offered(
             Feature::IncrementalExports,
-            incremental.in_format(Format::Ion),
+            incremental.in_format(ImportFormat::Ion),
         );
     }
 
     fn export_if_offered(&mut self, feature: Feature, export: Export) {
-        let has_format = export.format != Format::Ion || self.has(Feature::IonExports);
+        let has_format = export.format != ImportFormat::Ion || self.has(Feature::IonExports);
         if self.has(feature) && has_format {
             self.apply_all([Operation::Export(export), Operation::Await]);
         }

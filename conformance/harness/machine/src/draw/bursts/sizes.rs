@@ -8,12 +8,12 @@ use crate::attribute::{Attribute, Scalar, numbered_key};
 use crate::definition::Definition;
 use crate::draw::Draw;
 use crate::draw::large::{large_ascii, large_text, wide_attributes};
-use crate::object::{Encoding, Format};
+use crate::object::{ImportEncoding, ImportFormat};
 use crate::operation::Operation::{self, CreateBackup, SaveInstant, Wait};
-use crate::operation::{Export, Name, Scope, Writers};
+use crate::operation::{Export, ExportScope, Name, Writers};
 use crate::random::Random;
 use crate::time::{BAND_S, DAY_S, PERIOD_S_MIN};
-use crate::write::{Edit, ItemAction, LARGE, Route, Write};
+use crate::write::{AttributeEdit, ItemAction, ItemWrite, LARGE, Route};
 use crate::{Feature, Item};
 
 /// With its key, a text of this size nearly reaches the 400 KB that an item may have.
@@ -88,7 +88,7 @@ impl Draw {
         self.save_quiet_instant(BAND_S);
         self.apply(Operation::single_write(table, ItemAction::Put(item)));
         self.save_quiet_instant(PERIOD_S_MIN);
-        let export = Export::plain(table, Scope::between(from, from + 1));
+        let export = Export::plain(table, ExportScope::between(from, from + 1));
         self.apply(Operation::Export(export));
     }
 
@@ -120,7 +120,7 @@ impl Draw {
         let keys = deleted.iter().filter_map(|item| definition.key(item));
         let mut deletions: Vec<ItemAction> = keys.map(ItemAction::Delete).collect();
         if self.has(Feature::Transactions) {
-            let largest = Write::new(
+            let largest = ItemWrite::new(
                 Route::TRANSACTION,
                 table,
                 deletions.drain(..TRANSACTION_SIZE_MAX),
@@ -138,9 +138,11 @@ impl Draw {
         let per_object = 1;
         let schema = self.any_schema();
         let items = self.numbered_items(&schema, OBJECT_COUNT, per_partition);
-        let Some(files) =
-            self.upload_items(Encoding::uncompressed(Format::Json), &items, per_object)
-        else {
+        let Some(files) = self.upload_items(
+            ImportEncoding::uncompressed(ImportFormat::Json),
+            &items,
+            per_object,
+        ) else {
             return;
         };
         self.import_and_await(files, &schema, self.world.index_percent);
@@ -155,8 +157,10 @@ impl Draw {
         let per_partition = 1;
         let key = numbered_key(&schema, key_number, per_partition);
         for version in 0..count {
-            let update =
-                ItemAction::update(key.clone(), [("v", Edit::Set(Scalar::N.plain(version)))]);
+            let update = ItemAction::update(
+                key.clone(),
+                [("v", AttributeEdit::Set(Scalar::N.plain(version)))],
+            );
             self.apply_uncounted(&Operation::single_write(table, update));
             // Save about a dozen versions. The odd interval is unlikely to coincide with a store's own snapshot interval.
             if version % SAVED_VERSION_INTERVAL == FIRST_SAVED_VERSION {
@@ -181,11 +185,11 @@ impl Draw {
             self.apply(Wait(BAND_S));
         }
         if self.has(Feature::Exports) {
-            let export = Export::plain(table, Scope::Present);
+            let export = Export::plain(table, ExportScope::Present);
             let format = if self.has(Feature::IonExports) {
-                Format::Ion
+                ImportFormat::Ion
             } else {
-                Format::Json
+                ImportFormat::Json
             };
             self.start_amid_deletions(table, Operation::Export(export.in_format(format)));
             self.apply_all([Wait(BAND_S), Operation::Export(export)]);
@@ -205,7 +209,10 @@ impl Draw {
         for entry in self.entries_of(table) {
             let is_small = entry.items().any(|item| !item.contains_key(LARGE));
             if is_small {
-                deletions.push(Write::single(table, ItemAction::Delete(entry.owned_key())));
+                deletions.push(ItemWrite::single(
+                    table,
+                    ItemAction::Delete(entry.owned_key()),
+                ));
             }
         }
         let count = (deletions.len() / 2).min(OVERLAPPING_DELETIONS_MAX);
@@ -218,13 +225,18 @@ impl Draw {
     }
 
     /// Imports the items once in each format. Those other than CSV may be compressed.
-    fn import_in_formats(&mut self, schema: &[Attribute], items: &[Item], formats: Vec<Format>) {
+    fn import_in_formats(
+        &mut self,
+        schema: &[Attribute],
+        items: &[Item],
+        formats: Vec<ImportFormat>,
+    ) {
         for format in formats {
             let mut compression = self.any_compression();
-            if format == Format::Csv {
+            if format == ImportFormat::Csv {
                 compression = None;
             }
-            self.import_items(schema, Encoding::new(format, compression), items);
+            self.import_items(schema, ImportEncoding::new(format, compression), items);
         }
     }
 }

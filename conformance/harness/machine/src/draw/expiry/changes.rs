@@ -7,7 +7,7 @@
 use super::table::ExpiringTable;
 use super::times::{self, A_STRING, DUE, NONE, NOT_YET_DUE, PAST};
 use crate::Item;
-use crate::write::{Condition, Edit, ItemAction, Route, Write};
+use crate::write::{AttributeEdit, ItemAction, ItemWrite, Route, WriteCondition};
 
 /// How the second write reaches an item.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -56,7 +56,7 @@ pub(super) struct ChangedItem {
     /// Whether the time of the first version has already passed when it is written.
     pub is_expired: bool,
     /// The requests that write the second version, or try to.
-    pub writes: Vec<Write>,
+    pub writes: Vec<ItemWrite>,
 }
 
 impl Method {
@@ -112,17 +112,21 @@ impl ExpiringTable {
     }
 
     /// The requests that write the second version of an item, or try to.
-    fn writes_of(&self, item: Item, method: Method) -> Option<Vec<Write>> {
+    fn writes_of(&self, item: Item, method: Method) -> Option<Vec<ItemWrite>> {
         let key = self.definition.key(&item)?;
-        let single = |action| Write::single(self.name, action);
+        let single = |action| ItemWrite::single(self.name, action);
         let writes = match method {
-            Method::Put(route) => vec![Write::new(route, self.name, [ItemAction::Put(item)])],
+            Method::Put(route) => vec![ItemWrite::new(route, self.name, [ItemAction::Put(item)])],
             Method::Update(route) => {
-                vec![Write::new(route, self.name, [self.update_to(key, &item)])]
+                vec![ItemWrite::new(
+                    route,
+                    self.name,
+                    [self.update_to(key, &item)],
+                )]
             }
             Method::UpdateOtherAttribute => vec![single(ItemAction::increment(key))],
-            Method::RejectedPut => vec![Write {
-                condition: Some(Condition::Fails),
+            Method::RejectedPut => vec![ItemWrite {
+                condition: Some(WriteCondition::Fails),
                 ..single(ItemAction::Put(item))
             }],
             Method::DeleteAndPut => vec![
@@ -140,11 +144,11 @@ impl ExpiringTable {
         // These are all attributes that `new_item` sets beside the key.
         for name in ["a", "g", self.attribute] {
             if let Some(value) = item.get(name) {
-                edits.push((name, Edit::Set(value.clone())));
+                edits.push((name, AttributeEdit::Set(value.clone())));
             }
         }
         if !item.contains_key(self.attribute) {
-            edits.push((self.attribute, Edit::Remove));
+            edits.push((self.attribute, AttributeEdit::Remove));
         }
         ItemAction::update(key, edits)
     }

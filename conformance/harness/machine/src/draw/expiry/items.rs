@@ -11,7 +11,7 @@ use crate::Item;
 use crate::attribute::{Scalar, numbered_key};
 use crate::operation::Operation;
 use crate::state::expiry::expiry_names;
-use crate::write::{ItemAction, LARGE, Write};
+use crate::write::{ItemAction, ItemWrite, LARGE};
 
 /// Four items of 280 KB exceed the 1 MiB of the first page of a Scan.
 const LARGE_ITEM_COUNT: usize = 4;
@@ -119,7 +119,7 @@ impl ExpiringTable {
     /// The batches that put these items.
     pub fn puts(&self, items: &[Item]) -> Vec<Operation> {
         let puts: Vec<ItemAction> = items.iter().cloned().map(ItemAction::Put).collect();
-        let batches = Write::batches(self.name, &puts);
+        let batches = ItemWrite::batches(self.name, &puts);
         batches.into_iter().map(Operation::Write).collect()
     }
 }

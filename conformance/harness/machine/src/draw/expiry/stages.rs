@@ -5,9 +5,9 @@ use lookback_traffic::rng::SeededRng;
 
 use super::table::{ExpiringTable, Role};
 use super::times::{self, FOUR_YEARS_OLD, PAST};
-use crate::object::{Encoding, Format, Object};
+use crate::object::{ImportEncoding, ImportFormat, Object};
 use crate::operation::Operation::{self, Configure, DeleteTable, Upload};
-use crate::operation::{Files, Import, Overrides, Setting, Source};
+use crate::operation::{Import, ImportFiles, Overrides, RestoreSource, Setting};
 use crate::random::Random;
 use crate::state::expiry::expiry_names;
 use crate::{Item, Known};
@@ -126,7 +126,7 @@ impl ExpiringTable {
     fn stages_of_restore(&self) -> Stages {
         let mut stages = Stages::default();
         stages.changes.push(Operation::Restore {
-            source: Source::Backup(0),
+            source: RestoreSource::Backup(0),
             name: Some(self.name),
             overrides: Overrides::default(),
         });
@@ -138,9 +138,9 @@ impl ExpiringTable {
 
     /// The stages of a table that is imported with these items, and then gets a time to live.
     fn stages_of_import(&self, items: Vec<Item>) -> Stages {
-        let encoding = Encoding::uncompressed(Format::Json);
+        let encoding = ImportEncoding::uncompressed(ImportFormat::Json);
         let object = Object::new("in/a".to_owned(), &encoding, items);
-        let files = Files::under("in/".to_owned(), encoding);
+        let files = ImportFiles::under("in/".to_owned(), encoding);
         let import = Import {
             name: Some(self.name),
             ..Import::plain(files, self.definition.clone())

@@ -2,7 +2,7 @@
 
 use crate::Feature;
 use crate::attribute::{Attribute, Scalar};
-use crate::definition::{Definition, GLOBAL_INDEX, Index, Projection};
+use crate::definition::{Definition, GLOBAL_INDEX, IndexDefinition, Projection};
 use crate::operation::Name;
 use crate::state::expiry::EXPIRES;
 
@@ -107,14 +107,17 @@ fn definition(spec: TableWithoutTtl, expiry: Attribute) -> Definition {
         Role::ExpiryAsKey => definition.keys.push(expiry),
         Role::Indexes => {
             definition.indexes = vec![
-                keys_only(Index::global(GLOBAL_INDEX, vec![group, partition])),
-                Index::local(vec![partition, group]),
+                keys_only(IndexDefinition::global(
+                    GLOBAL_INDEX,
+                    vec![group, partition],
+                )),
+                IndexDefinition::local(vec![partition, group]),
             ];
         }
         Role::IndexOnExpiry => {
             definition.indexes = vec![
-                Index::global(GLOBAL_INDEX, vec![group, expiry]),
-                keys_only(Index::local(vec![partition, expiry])),
+                IndexDefinition::global(GLOBAL_INDEX, vec![group, expiry]),
+                keys_only(IndexDefinition::local(vec![partition, expiry])),
             ];
         }
         _ => {}
@@ -122,7 +125,7 @@ fn definition(spec: TableWithoutTtl, expiry: Attribute) -> Definition {
     definition
 }
 
-fn keys_only(mut index: Index) -> Index {
+fn keys_only(mut index: IndexDefinition) -> IndexDefinition {
     index.projection = Projection::KeysOnly;
     index
 }

@@ -29,7 +29,7 @@ const JOB_AGE_S_MAX: f64 = 80.0 * 86_400.0;
 /// A restart takes less than this.
 const RESTART_S_MAX: f64 = 600.0;
 
-pub struct Description {
+pub struct KeptDescription {
     /// Among the requests of the step.
     position: usize,
     request: Request,
@@ -38,7 +38,10 @@ pub struct Description {
 }
 
 /// The descriptions that would stay the same without a restart.
-pub async fn read(session: &mut Session<'_>, keeps: &[Value]) -> Result<Vec<Description>, Stop> {
+pub async fn read(
+    session: &mut Session<'_>,
+    keeps: &[Value],
+) -> Result<Vec<KeptDescription>, Stop> {
     let mut descriptions = Vec::new();
     let reads = Vec::from_iter(keeps.iter().flat_map(|it| it.fields("")));
     for (position, (operation, input)) in reads.into_iter().enumerate() {
@@ -54,7 +57,7 @@ pub async fn read(session: &mut Session<'_>, keeps: &[Value]) -> Result<Vec<Desc
         let is_settled = work_in_progress(operation, &answer).is_none()
             && !may_expire(&answer, session.env.service_clock_s().await?);
         if is_settled && (answer.is_ok() || is_not_found(&answer)) {
-            descriptions.push(Description {
+            descriptions.push(KeptDescription {
                 position,
                 request,
                 content: content(&answer),
@@ -146,7 +149,7 @@ fn difference<'v>(
 }
 
 /// Records each description that has changed. The case goes on.
-pub async fn compare(session: &mut Session<'_>, before: Vec<Description>) -> Result<(), Stop> {
+pub async fn compare(session: &mut Session<'_>, before: Vec<KeptDescription>) -> Result<(), Stop> {
     for description in before {
         let (request, old) = (description.request, description.content);
         let answer = session.send(request.clone()).await?;

@@ -30,7 +30,7 @@ const RESPONSES_BEFORE_STOP: usize = 100;
 /// A service that stops cleanly may go on serving its open connections.
 const WRITES_MAX: usize = 300;
 
-pub struct Written {
+pub struct LoadWrites {
     table: String,
     definition: Value,
     /// The items of each request, and whether it was acknowledged.
@@ -57,7 +57,7 @@ pub async fn write_until_stopped(
     session: &mut Session<'_>,
     shutdown: Shutdown,
     load: &Load,
-) -> Result<Written, Stop> {
+) -> Result<LoadWrites, Stop> {
     let (Load::PutItem(table) | Load::TransactWriteItems(table)) = load;
     let (table, env) = (session.text(table).await?, session.env);
     let described = (session.call("DescribeTable", &json!({ "TableName": table }))).await?;
@@ -102,15 +102,15 @@ pub async fn write_until_stopped(
     if !writes.iter().any(|it| it.1) {
         return Err(session.give_up("no write of the load was acknowledged"));
     }
-    Ok(Written {
+    Ok(LoadWrites {
         table,
         definition,
         writes,
     })
 }
 
-pub async fn check(session: &mut Session<'_>, written: &Written) -> Result<(), Stop> {
-    let Written {
+pub async fn check(session: &mut Session<'_>, written: &LoadWrites) -> Result<(), Stop> {
+    let LoadWrites {
         table,
         definition,
         writes,
@@ -148,9 +148,9 @@ pub async fn check(session: &mut Session<'_>, written: &Written) -> Result<(), S
     Ok(())
 }
 
-type Items<'v> = BTreeMap<Canonical, &'v Value>;
+type LoadItems<'v> = BTreeMap<Canonical, &'v Value>;
 
-fn by_value(items: &[Value]) -> Items<'_> {
+fn by_value(items: &[Value]) -> LoadItems<'_> {
     items.iter().map(|it| (canonical_item(it), it)).collect()
 }
 
@@ -183,8 +183,8 @@ fn harm_to_items(writes: &[(Vec<Value>, bool)], items: &[Value]) -> Option<(Harm
     harms.next()
 }
 
-fn harm_to_index(expected: &Items<'_>, found: &Items<'_>) -> Option<(bool, String, Got)> {
-    let beyond = |one: &Items<'_>, other: &Items<'_>| {
+fn harm_to_index(expected: &LoadItems<'_>, found: &LoadItems<'_>) -> Option<(bool, String, Got)> {
+    let beyond = |one: &LoadItems<'_>, other: &LoadItems<'_>| {
         let mut items = one.iter().filter(|it| !other.contains_key(it.0));
         Some((items.next()?.1.to_string(), items.count() + 1))
     };

@@ -16,7 +16,7 @@ use super::view::{Look, View};
 use super::{dataset_of, resolve};
 use crate::blame;
 use crate::blame::reads::Repeated;
-use crate::blame::trace::Subject;
+use crate::blame::trace::BlamedRead;
 use crate::case::generated::{Indexes, TableData};
 use crate::equality::key_text;
 use crate::finding::{Blamed, Place};
@@ -25,7 +25,7 @@ use crate::json::Json;
 use crate::judge::allowed_versions::AllowedVersions;
 use crate::judge::generated::Comparison;
 use crate::judge::insight;
-use crate::judge::wrong::{Compared, Wrong};
+use crate::judge::wrong::{ComparedItems, Wrong};
 use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
@@ -66,7 +66,7 @@ pub async fn check_table(
     note_expected(session, table, &items);
     let mut blamed = Vec::new();
     for compared in wrong_ones(View::of(table, schema, &contents).scan(session).await?) {
-        let blames = blames(session, Subject::Table(table), &compared, Some(&items)).await;
+        let blames = blames(session, BlamedRead::Table(table), &compared, Some(&items)).await;
         blamed.push((compared, blames));
     }
     // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, or beside a
@@ -122,7 +122,7 @@ async fn read_again(
     wrong_keys: &BTreeSet<String>,
     look: Look<'_>,
     index_within_s: f64,
-) -> Result<Vec<(Compared, Vec<Blamed>)>, Stop> {
+) -> Result<Vec<(ComparedItems, Vec<Blamed>)>, Stop> {
     let view = View::of(table, schema, contents);
     let found = view.look(session, contents, look, index_within_s).await?;
     for compared in &found {
@@ -170,7 +170,7 @@ async fn indexes<'s>(
     Ok(indexes)
 }
 
-fn wrong_ones(mut comparisons: Vec<Compared>) -> Vec<Compared> {
+fn wrong_ones(mut comparisons: Vec<ComparedItems>) -> Vec<ComparedItems> {
     comparisons.retain(|it| !it.wrongs.is_empty());
     comparisons
 }

@@ -12,7 +12,7 @@ use crate::finding::{Aspect, Got, Mismatch, Read, ReadBy, Wanted};
 use crate::journal::Stop;
 use crate::json::Json;
 use crate::judge::generated::{Comparison, format_brief, key_json};
-use crate::judge::wrong::Compared;
+use crate::judge::wrong::ComparedItems;
 use crate::run::Answer;
 use crate::run::observe::control::BATCH_KEYS_MAX;
 use crate::run::observe::detour::send_read;
@@ -28,7 +28,7 @@ const SINGLE_KEYS: usize = 4;
 const SMALL_PAGE_ITEMS: usize = 97;
 
 /// The comparisons that were made.
-type Comparisons = Result<Vec<Compared>, Stop>;
+type Comparisons = Result<Vec<ComparedItems>, Stop>;
 
 /// The reads that follow a Scan.
 #[derive(Clone, Copy)]
@@ -49,7 +49,7 @@ pub(super) struct View<'a> {
     items: Vec<(&'a Key, &'a Item)>,
 }
 
-fn are_right(comparisons: &[Compared]) -> bool {
+fn are_right(comparisons: &[ComparedItems]) -> bool {
     comparisons.iter().all(|it| it.wrongs.is_empty())
 }
 
@@ -133,7 +133,7 @@ impl<'a> View<'a> {
             true => [Aspect::AllAttributes, Aspect::AllAttributesBackwards],
             false => [Aspect::Plain, Aspect::Backwards],
         };
-        let finished = |comparison: Comparison<'_>, aspect| Compared {
+        let finished = |comparison: Comparison<'_>, aspect| ComparedItems {
             aspect,
             ..comparison.finish(self.read(ReadBy::Query))
         };
@@ -223,7 +223,7 @@ impl<'a> View<'a> {
             let mut comparisons = view.scan(session).await?;
             is_ready |= are_right(&comparisons);
             // An index that cannot be scanned may still be queried.
-            let is_rejected = |it: &Compared| it.wrongs.iter().any(|it| it.got.is_error());
+            let is_rejected = |it: &ComparedItems| it.wrongs.iter().any(|it| it.got.is_error());
             let reads_on = session.env.policy().makes_every_check;
             if reads_on
                 || are_right(&comparisons)

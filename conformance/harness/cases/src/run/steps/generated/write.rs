@@ -37,7 +37,7 @@ pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Resu
         Activity::ByArn => arn_of_table(session, &input.table).await?,
         _ => input.table,
     };
-    let mut round = Round {
+    let mut round = RoundProgress {
         schema: dataset.schema(),
         table,
         effect_count: 0,
@@ -148,7 +148,7 @@ fn expires_before(write: &Write, at_s: u64) -> bool {
 }
 
 /// The progress of one round of writes.
-struct Round {
+struct RoundProgress {
     schema: Schema,
     table: String,
     /// The number of effects (puts or deletions of single items) so far.
@@ -167,7 +167,7 @@ struct Round {
     misanswered: Vec<WrongPart>,
 }
 
-impl Round {
+impl RoundProgress {
     async fn send(&mut self, session: &mut Session<'_>, write: &Write) -> Result<(), Stop> {
         let is_valid = write.expected.is_accepted();
         let takes_detours = session.transcript().is_some();
