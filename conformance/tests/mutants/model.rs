@@ -108,7 +108,7 @@ impl Hooks for HttpEdit {
             status: reply.status,
             headers: reply.headers,
             body: reply.body,
-            latency: answer.latency,
+            ..answer
         })
     }
 }

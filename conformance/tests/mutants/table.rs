@@ -1,10 +1,10 @@
 //! Finds out which source of programs catches which mutant, and writes that into `sources.md`.
 //!
-//! Each program first runs on the correct model, which shows what it calls and what it costs. For a mutant, a source then runs its
-//! programs from the likeliest on, until one fails or its budget is spent.
+//! Each program first runs on the correct model, which shows what it calls and what it costs. On a mutant, each source then runs its
+//! likeliest programs, until one fails or a small budget is spent. While fewer than two sources have caught the mutant, the others go
+//! on with all their programs. So the table is exact about what a source alone catches.
 //!
-//! The variables `SAMPLE` and `BUDGET` limit the number of mutants and that budget. Without them the table is complete, which takes
-//! many CPU hours. The file is written after each mutant, so a run that is stopped leaves a smaller sample.
+//! All mutants take a few CPU hours, and `SAMPLE=N` takes only so many. The file is written after each, so a run can be stopped.
 
 mod file;
 mod sources;
@@ -25,19 +25,54 @@ use file::{Cell, Row, Table};
 use sources::{Outcome, Program, Source};
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/mutants/sources.md");
+/// The cost of the programs that every source runs on every mutant, unless one fails earlier.
+const BUDGET: usize = 2_000;
 /// The futures of the runner are large in an unoptimised build.
 const STACK_BYTES: usize = 16 << 20;
+
+/// The search of one source for a program that fails on one mutant.
+struct Hunt<'s> {
+    mutant: &'s Mutant,
+    /// The programs that have not run yet, the likeliest last.
+    waiting: Vec<&'s Program>,
+    has_panicked: bool,
+    cell: Cell,
+}
+
+impl Hunt<'_> {
+    /// Runs programs until the cell is decided, or their costs add up to `budget`.
+    fn go_on(&mut self, budget: usize) {
+        let mut cost = 0;
+        while self.cell == Cell::Open && cost < budget {
+            let Some(program) = self.waiting.pop() else {
+                self.cell = if self.has_panicked {
+                    Cell::Inexpressible
+                } else {
+                    Cell::Missed
+                };
+                return;
+            };
+            cost += program.cost;
+            // A mutant may not be written for the requests of this program.
+            let outcome = catch_unwind(AssertUnwindSafe(|| program.run(self.mutant)));
+            match outcome.unwrap_or(Outcome::Panics) {
+                Outcome::Fails => self.cell = Cell::Caught(program.id.clone()),
+                Outcome::Inexpressible => self.cell = Cell::Inexpressible,
+                Outcome::Panics => self.has_panicked = true,
+                Outcome::Passes => {}
+            }
+        }
+    }
+}
 
 struct Search {
     sources: Vec<Source>,
     /// For the name of a mutant, the id of a case that another test expects to catch it.
     catchers: BTreeMap<String, String>,
-    /// A source starts no further program on a mutant once their costs add up to this.
-    budget: Option<usize>,
 }
 
 impl Search {
-    fn new(corpus: &'static Corpus, smoke: &SmokeProfile, budget: Option<usize>) -> Self {
+    fn new(corpus: &'static Corpus, smoke: &SmokeProfile) -> Self {
         let mut catchers = BTreeMap::from_iter(crate::data::catchers(smoke));
         for (id, names) in &smoke.cases {
             catchers.extend(names.iter().map(|name| (name.clone(), id.clone())));
@@ -45,33 +80,42 @@ impl Search {
         Self {
             sources: sources::all(corpus),
             catchers,
-            budget,
         }
     }
 
-    fn cell(&self, mutant: &Mutant, source: &Source) -> Cell {
-        let mut programs = Vec::from_iter(source.programs.iter().filter(|it| it.meets(mutant)));
-        programs.sort_by_cached_key(|it| (Reverse(self.likelihood(mutant, it)), it.cost));
-        let (mut cost, mut has_panicked) = (0, false);
-        for program in programs {
-            if self.budget.is_some_and(|max| cost >= max) {
-                return Cell::Open;
-            }
-            cost += program.cost;
-            // A mutant may not be written for the requests of this program.
-            let outcome = catch_unwind(AssertUnwindSafe(|| program.run(mutant)));
-            match outcome.unwrap_or(Outcome::Panics) {
-                Outcome::Fails => return Cell::Caught(program.id.clone()),
-                Outcome::Inexpressible => return Cell::Inexpressible,
-                Outcome::Panics => has_panicked = true,
-                Outcome::Passes => {}
+    fn hunt<'s>(&self, mutant: &'s Mutant, source: &'s Source) -> Hunt<'s> {
+        let mut waiting = Vec::from_iter(source.programs.iter().filter(|it| it.meets(mutant)));
+        waiting.sort_by_cached_key(|it| (self.likelihood(mutant, it), Reverse(it.cost)));
+        Hunt {
+            mutant,
+            waiting,
+            has_panicked: false,
+            cell: Cell::Open,
+        }
+    }
+
+    fn row(&self, mutant: &Mutant) -> Row {
+        let mut hunts = Vec::from_iter(self.sources.iter().map(|it| self.hunt(mutant, it)));
+        for hunt in &mut hunts {
+            hunt.go_on(BUDGET);
+        }
+        let mut cheapest_first = Vec::from_iter(0..hunts.len());
+        cheapest_first.sort_by_key(|column| self.sources[*column].cost());
+        for column in cheapest_first {
+            let catch_count = hunts.iter().filter(|it| it.cell.is_caught()).count();
+            if catch_count < 2 {
+                hunts[column].go_on(usize::MAX);
             }
         }
-        if has_panicked {
-            Cell::Open
-        } else {
-            Cell::Missed
-        }
+        Row::new(mutant, hunts.into_iter().map(|it| it.cell).collect())
+    }
+
+    /// Whether any program of a source fails on the mutant of a row.
+    fn catches(&self, source: &Source, row: &Row) -> bool {
+        let mutant = lookback_mutants::named(&row.mutant).expect(&row.mutant);
+        let mut hunt = self.hunt(mutant, source);
+        hunt.go_on(usize::MAX);
+        hunt.cell.is_caught()
     }
 
     /// The signs that a program catches a mutant, from the strongest.
@@ -84,9 +128,9 @@ impl Search {
     }
 
     /// Runs the mutants on all cores. `on_progress` gets the table of the first so many, whenever that has grown.
-    fn table(&self, mutants: &[&Mutant], on_progress: impl Fn(&Table) + Sync) -> Table<'_> {
+    fn measure(&self, mutants: &[&Mutant], on_progress: impl Fn(&Table) + Sync) {
         let next_index = AtomicUsize::new(0);
-        let empty = Table::new(&self.sources, self.budget);
+        let empty = Table::new(&self.sources);
         let progress = Mutex::new((empty, BTreeMap::new()));
         let work = || {
             loop {
@@ -94,8 +138,7 @@ impl Search {
                 let Some(mutant) = mutants.get(index) else {
                     return;
                 };
-                let cells = self.sources.iter().map(|it| self.cell(mutant, it));
-                let row = Row::new(mutant, cells.collect());
+                let row = self.row(mutant);
                 let (table, early_rows) = &mut *progress.lock().unwrap();
                 early_rows.insert(index, row);
                 while let Some(row) = early_rows.remove(&table.rows.len()) {
@@ -110,7 +153,6 @@ impl Search {
                 thread.spawn_scoped(scope, work).unwrap();
             }
         });
-        progress.into_inner().unwrap().0
     }
 }
 
@@ -130,41 +172,37 @@ fn words(text: &str) -> BTreeSet<String> {
 
 /// Measures a sample of the mutants, and writes the table.
 pub fn write(corpus: &'static Corpus, smoke: &SmokeProfile) {
-    let limit = |name: &str| {
-        let number = std::env::var(name).ok()?.parse::<usize>();
-        Some(number.unwrap_or_else(|_| panic!("{name} has to be a number")))
-    };
+    let sample = std::env::var("SAMPLE").map(|it| it.parse().expect("SAMPLE has to be a number"));
     let mut mutants = Vec::from_iter(lookback_mutants::all());
     mutants.sort_by_cached_key(|mutant| Md5::of(mutant.name).to_hex());
-    mutants.truncate(limit("SAMPLE").unwrap_or(usize::MAX));
-    let search = Search::new(corpus, smoke, limit("BUDGET"));
-    search.table(&mutants, |table| {
+    mutants.truncate(sample.unwrap_or(usize::MAX));
+    let search = Search::new(corpus, smoke);
+    search.measure(&mutants, |table| {
         std::fs::write(PATH, table.text()).unwrap();
         eprintln!("{} of {} mutants", table.rows.len(), mutants.len());
     });
 }
 
-/// The test that measures the mutants of the file again. Cases have to catch each mutant that they did. Random programs change with
-/// their generators, so only the number of their catches counts.
+/// The test that each source still catches what the file says. Random programs change with their generators, so their source may make
+/// up for a mutant with another.
 pub fn verification(corpus: &'static Corpus, smoke: &'static SmokeProfile) -> Trial {
     let verify = move || {
-        let (budget, recorded) = file::read(&std::fs::read_to_string(PATH).unwrap());
-        let named = |row: &Row| lookback_mutants::named(&row.mutant).expect(&row.mutant);
-        let mutants = Vec::from_iter(recorded.iter().map(named));
-        assert!(!mutants.is_empty(), "{PATH} has no rows");
-        let search = Search::new(corpus, smoke, budget);
-        let measured = search.table(&mutants, |_| {}).rows;
-
+        let rows = file::read_rows(&std::fs::read_to_string(PATH).unwrap());
+        assert!(!rows.is_empty(), "{PATH} has no rows");
+        let search = Search::new(corpus, smoke);
         let mut losses = Vec::new();
         for (column, source) in search.sources.iter().enumerate() {
-            let caught = |rows: &[Row]| {
-                let caught = rows.iter().filter(|row| row.cells[column].is_caught());
-                BTreeSet::from_iter(caught.map(|row| row.mutant.clone()))
-            };
-            let (before, now) = (caught(&recorded), caught(&measured));
-            let lost = Vec::from_iter(before.difference(&now));
-            let is_made_up_for = source.is_random && now.len() >= before.len();
-            if !lost.is_empty() && !is_made_up_for {
+            let (caught, others): (Vec<&Row>, Vec<&Row>) =
+                rows.iter().partition(|row| row.cells[column].is_caught());
+            let lost = caught
+                .into_iter()
+                .filter(|row| !search.catches(source, row));
+            let lost = Vec::from_iter(lost.map(|row| &row.mutant));
+            let missed = others
+                .into_iter()
+                .filter(|row| source.is_random && row.cells[column] == Cell::Missed);
+            let gained = missed.filter(|row| search.catches(source, row));
+            if gained.take(lost.len()).count() < lost.len() {
                 losses.push(format!("{}: {lost:?}", source.name));
             }
         }

@@ -12,11 +12,10 @@ use lookback_check::report::promises::{Answer, Row};
 use lookback_check::report::{Report, RunInfo, TargetReport};
 use lookback_client::{Need, Target};
 use lookback_engine::judge_many;
-use lookback_in_process::model::Model as ModelTarget;
 
 use crate::hooks::modified_target::ModifiedTarget;
 use crate::model;
-use crate::mutant::{Layer, Mutant};
+use crate::mutant::Mutant;
 
 /// The positions of the rows.
 pub const MINUTE: usize = 0;
@@ -51,18 +50,7 @@ pub trait Subject {
 
 impl Subject for Mutant {
     fn start(&self) -> ModifiedTarget {
-        let behaviour = match &self.layer {
-            Layer::Model(behaviour) => behaviour.clone(),
-            _ => model::unmodified(),
-        };
-        let model = ModelTarget::with(Box::new(model::mutated_backend(&behaviour)));
-        let mut target = ModifiedTarget::new(Arc::new(model));
-        match &self.layer {
-            Layer::ExportFiles(edit) => target.edit_objects = Some(Arc::clone(edit)),
-            Layer::ImportSources(edit) => target.edit_upload = *edit,
-            Layer::Model(_) | Layer::Http(_) => {}
-        }
-        target
+        model::target(&self.layer)
     }
 }
 

@@ -6,9 +6,9 @@ use crate::prelude::*;
 const ROWS_HEADING: &str = "## Mutants";
 
 const LEGEND: &str = "\
-A cell names the first program that has failed on the mutant, which may be for a side effect of the mutant. `-`: every program that
-calls one of the mutant's operations passes. `?`: none has failed, but the budget has left some out, or the mutant has panicked.
-`n/a`: the source cannot express the mutant.";
+A cell names the first program that has failed on the mutant, which may be for a side effect of the mutant. `-`: all programs pass.
+`?`: the likeliest pass, and the others have not run, because two other sources catch the mutant. `n/a`: the source cannot express
+the mutant, or the mutant panics on its requests.";
 
 /// What a source makes of a mutant.
 #[derive(PartialEq)]
@@ -16,7 +16,7 @@ pub enum Cell {
     /// With the id of a program that fails.
     Caught(String),
     Missed,
-    /// No program has failed, but not all have run to their end.
+    /// No program has failed, but not all have run.
     Open,
     Inexpressible,
 }
@@ -61,15 +61,13 @@ impl Row {
 
 pub struct Table<'s> {
     sources: &'s [Source],
-    budget: Option<usize>,
     pub rows: Vec<Row>,
 }
 
 impl<'s> Table<'s> {
-    pub fn new(sources: &'s [Source], budget: Option<usize>) -> Self {
+    pub fn new(sources: &'s [Source]) -> Self {
         Self {
             sources,
-            budget,
             rows: Vec::new(),
         }
     }
@@ -84,27 +82,17 @@ impl<'s> Table<'s> {
     /// The command that writes the file, and what it covers.
     fn coverage(&self) -> String {
         let (count, total) = (self.rows.len(), lookback_mutants::all().len());
-        let mut limits = String::new();
-        let mut covered = format!("It covers all {total} mutants.");
+        let (mut sample, mut covered) = (String::new(), format!("It covers all {total} mutants."));
         if count < total {
-            limits += &format!("SAMPLE={count} ");
+            sample = format!("SAMPLE={count} ");
             covered = format!(
-                "It covers **a sample: {count} of {total} mutants**, the first by the MD5 of their names."
+                "It covers **a sample: {count} of {total} mutants**, the first by the MD5 of their names. So it cannot show that a source earns nothing."
             );
-        }
-        if let Some(budget) = self.budget {
-            limits += &format!("BUDGET={budget} ");
-            covered += &format!(
-                "\nOn each mutant, a source starts no further program once their costs add up to {budget}."
-            );
-        }
-        if !limits.is_empty() {
-            covered += "\nSo it cannot show that a source or a case earns nothing.";
         }
         format!(
             "[`table.rs`](table.rs) writes this file, and `.ci/run full` fails if a source catches less.\n{covered}\n\n```sh\n\
              cargo build --profile ci --features slow --bin lookback-simulate\n\
-             {limits}LOOKBACK_MUTANTS=table cargo test --profile ci --features slow --test mutants\n```"
+             {sample}LOOKBACK_MUTANTS=table cargo test --profile ci --features slow --test mutants\n```"
         )
     }
 
@@ -117,11 +105,10 @@ impl<'s> Table<'s> {
             "CPU s",
             "caught",
             "alone",
-            "surely alone",
             "missed",
             "open",
         ]);
-        text += &line(["---", "---"].into_iter().chain(["---:"; 8]));
+        text += &line(["---", "---"].into_iter().chain(["---:"; 7]));
         for (column, source) in self.sources.iter().enumerate() {
             let count = |holds: &dyn Fn(&Row, &Cell) -> bool| {
                 let rows = self.rows.iter();
@@ -130,16 +117,14 @@ impl<'s> Table<'s> {
                     .to_string()
             };
             let is_alone = |row: &Row, cell: &Cell| cell.is_caught() && row.catch_count() == 1;
-            let cost: usize = source.programs.iter().map(|it| it.cost).sum();
             text += &line([
                 source.name.to_owned(),
                 source.about.to_owned(),
                 source.programs.len().to_string(),
-                cost.to_string(),
+                source.cost().to_string(),
                 format!("{:.1}", source.cpu_s),
                 count(&|_, cell| cell.is_caught()),
                 count(&is_alone),
-                count(&|row, cell| is_alone(row, cell) && !row.cells.contains(&Cell::Open)),
                 count(&|_, cell| *cell == Cell::Missed),
                 count(&|_, cell| *cell == Cell::Open),
             ]);
@@ -148,8 +133,8 @@ impl<'s> Table<'s> {
         text + &format!(
             "\nCost and CPU time are those of one run of all programs on the correct model, in the build that wrote this file.\n\
              A call costs 1, and outside the simulation 1 more for each 4 KiB that it moves.\n\
-             *Alone*: no other source has caught the mutant. *Surely alone*: no other source is open either.\n\
-             Mutants that no source has caught: {uncaught_count}.\n"
+             *Alone*: no program of another source catches the mutant. *Open* counts the cells `?`, so *caught* is a lower bound.\n\
+             Mutants that no source catches: {uncaught_count}.\n"
         )
     }
 
@@ -172,11 +157,9 @@ fn line<T: AsRef<str>>(cells: impl IntoIterator<Item = T>) -> String {
     String::from_iter(cells) + "|\n"
 }
 
-/// The budget and the rows of a file.
-pub fn read(text: &str) -> (Option<usize>, Vec<Row>) {
-    let (head, rows) = text.split_once(ROWS_HEADING).unwrap();
-    let mut words = head.split_whitespace();
-    let budget = words.find_map(|word| word.strip_prefix("BUDGET=")?.parse().ok());
+/// The rows of a file.
+pub fn read_rows(text: &str) -> Vec<Row> {
+    let (_, rows) = text.split_once(ROWS_HEADING).unwrap();
     // The first two lines are the table's head.
     let lines = rows.lines().filter(|line| line.starts_with('|')).skip(2);
     let rows = lines.map(|line| {
@@ -186,5 +169,5 @@ pub fn read(text: &str) -> (Option<usize>, Vec<Row>) {
             cells: cells.map(Cell::read).collect(),
         }
     });
-    (budget, rows.collect())
+    rows.collect()
 }

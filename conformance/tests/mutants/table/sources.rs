@@ -234,6 +234,10 @@ impl Source {
         }
     }
 
+    pub fn cost(&self) -> usize {
+        self.programs.iter().map(|it| it.cost).sum()
+    }
+
     fn random(self) -> Self {
         let is_random = true;
         Self { is_random, ..self }
