@@ -2,7 +2,7 @@
 //! Called by `shrink` when it has finished.
 //!
 //! An emulator that wrongly rejects an option could be "fixed" by ignoring the option. Lookback's runner would notice, because it
-//! compares responses with requests, but a generated pytest file would not. So the check also asserts that the response *echoes* the
+//! compares responses with requests, but a generated pytest file would not. So the final check also asserts that the response *echoes* the
 //! options and indexes that remain after shrinking. For example, a service rejects an export with `"ExportFormat": "ION"`. The test then
 //! demands not only that the export is accepted, but also that its `ExportDescription` has that format.
 
@@ -56,7 +56,7 @@ const ECHOES: [Echo; 2] = [
     },
 ];
 
-/// Makes the check assert that the response repeats its options or indexes, provided that the reference model passes that assertion.
+/// Makes the final check assert that the response repeats its options or indexes, provided that the reference model passes that assertion.
 pub async fn expect_echo(sequence: &mut Sequence) {
     let check = sequence.check();
     let is_single_call = !check.polls() && check.fault().is_none();
@@ -74,7 +74,7 @@ pub async fn expect_echo(sequence: &mut Sequence) {
     }
 }
 
-/// Makes the check demand `pattern` of the field `description`, unless the pattern is empty or the reference model would fail.
+/// Makes the final check demand `pattern` of the field `description`, unless the pattern is empty or the reference model would fail.
 async fn expect_if_model_agrees(sequence: &mut Sequence, description: &str, pattern: &Value) {
     if *pattern == json!({}) {
         return;
@@ -85,8 +85,8 @@ async fn expect_if_model_agrees(sequence: &mut Sequence, description: &str, patt
     }
 }
 
-/// If the check is a request for one item, such as a PutItem, that accepts any HTTP 400, makes it expect the specific error that the
-/// reference model returns. Two errors are tried on the model, and the check stays as it is if it returns neither.
+/// If the final check is a request for one item, such as a PutItem, that accepts any HTTP 400, makes it expect the specific error that the
+/// reference model returns. Two errors are tried on the model, and the final check stays as it is if it returns neither.
 pub async fn expect_error(sequence: &mut Sequence) {
     let check = sequence.check();
     if check.item().is_none() || check.expected_once() != Some(&build::status(400)) {

@@ -2,7 +2,7 @@
 //!
 //! A [`Pass`] generates all edits of one kind, such as one edit for each write that could be removed. The shrinker applies several of them
 //! at once, a *chunk*, and halves the chunks when that does not work. An edit need not be valid: the shrinker keeps it only if the
-//! reference model passes the result, and the service still fails the last step, the *check*.
+//! reference model passes the result, and the service still fails the last step, the *final check*.
 //!
 //! The passes are in the submodules. The small functions at the end of this file are what they build their edits from.
 
@@ -128,7 +128,7 @@ impl Pass {
     }
 }
 
-/// Applies the edits, and removes what they leave unused. `None` if they remove the check, or all source files of an import.
+/// Applies the edits, and removes what they leave unused. `None` if they remove the final check, or all source files of an import.
 pub fn applied(sequence: &Sequence, edits: &[Edit]) -> Option<Sequence> {
     let mut edited = sequence.clone();
     let mut removed = BTreeSet::new();

@@ -89,15 +89,15 @@ fn template_bound_to(step: &Step, pointer: &str) -> Option<String> {
     Some(template(variable))
 }
 
-/// The position of the check, which replaces all steps from there on. It is normally that of the step that has got the wrong field. If that
-/// step waits for a job, it stays and the check follows it, because the field may be wrong only once the job has ended.
+/// The position of the final check, which replaces all steps from there on. It is normally that of the step that has got the wrong field.
+/// If that step waits for a job, it stays and the final check follows it, because the field may be wrong only once the job has ended.
 fn position_of_check(steps: &[Step], assertion: &Assertion, failed: &Step) -> Option<usize> {
     let first = position_of(steps, assertion.step)?;
     let has_same_origin = |step: &&Step| step.marks.origin == Some(assertion.step);
     let derived_count = steps.iter().skip(first).take_while(has_same_origin).count();
     let goes_after = if assertion.is_of_files {
-        // The check of an export's files is an `export` step, which waits for the export by itself. So it can replace a single step, but
-        // has to follow the steps if the original one has become several.
+        // The final check of an export's files is an `export` step, which waits for the export by itself. So it can replace a single step,
+        // but has to follow the steps if the original one has become several.
         derived_count > 1
     } else {
         failed.awaits_work() || (failed.polls() && failed.is_read())
@@ -109,7 +109,7 @@ fn position_of_check(steps: &[Step], assertion: &Assertion, failed: &Step) -> Op
 }
 
 /// If `failed` follows a listing through its pages, and `pattern` is about one entry of a page, returns the part of the pattern that
-/// applies to the list of entries. The check then has to read all pages too, because that entry need not be on the first one.
+/// applies to the list of entries. The final check then has to read all pages too, because that entry need not be on the first one.
 fn pattern_of_entries(failed: &Step, pattern: &Value) -> Option<Value> {
     let Action::Pages(listing) = &failed.action else {
         return None;
@@ -134,7 +134,7 @@ fn new_check(failed: &Step, assertion: &Assertion, operation: &str, pattern: Val
     check
 }
 
-/// Prepares `whole`, the sequence of all steps of a case, for the check of a wrong field in the response to `operation`.
+/// Prepares `whole`, the sequence of all steps of a case, for the final check of a wrong field in the response to `operation`.
 ///
 /// Returns a copy of it that defines the variables which `assertion` needs, and the [`FinalCheck`]: the new check with its position. `None`
 /// if the sequence lacks a step that the assertion refers to.
@@ -149,8 +149,8 @@ pub fn ending(
     let value_of = |name: &str| replacements.get(name).cloned();
     let resolved = |value| map_strings(value, &|text| substituted(text, &value_of));
 
-    // A computed variable, such as the time before a call, is defined just before its step. The check stands in for the failed step,
-    // so the definitions for that one wait until the position of the check is known.
+    // A computed variable, such as the time before a call, is defined just before its step. The final check stands in for the failed step,
+    // so the definitions for that one wait until the position of the final check is known.
     let mut just_before_check = Vec::new();
     for (name, source) in &assertion.variables {
         let Source::Before(origin, expression) = source else {
@@ -182,9 +182,9 @@ pub fn ending(
 pub fn with_check(program: &Program, failure: &Failure) -> Option<(Program, Failure)> {
     let finding = failure.finding();
     let assertion = finding.assertion.as_ref()?;
-    // Whether the case was written by hand (a *scenario*) matters only to the edits of the shrinker, and none are made here.
-    let is_scenario = false;
-    let whole = literal::of_program(program, None, is_scenario)?;
+    // Whether the case was written by hand matters only to the edits of the shrinker, and none are made here.
+    let is_handwritten = false;
+    let whole = literal::of_program(program, None, is_handwritten)?;
     let (whole, ending) = ending(&whole, assertion, finding.operation())?;
     let mut sequence = ending.applied_to(&whole, finding);
     let FieldCheck { pattern, .. } = sequence.check().marks.field.clone()?;

@@ -1,8 +1,8 @@
 //! Turns a failure of the command `lookback check` or `lookback explore` into a short test.
 //!
 //! A *sequence* is a case as a flat list of steps, with its loops and generated items spelled out. Its last step is the one that fails.
-//! This crate calls that step the *check*, which has nothing to do with the command, and the other steps its *setup*. A *scenario* is a
-//! case that somebody has written for one rule of DynamoDB. Shrinking keeps the calls and options that its author has chosen, because the
+//! That step is the *final check*, and the other steps are its *setup*. A *handwritten case* is
+//! one that somebody has written for one rule of DynamoDB. Shrinking keeps the calls and options that its author has chosen, because the
 //! rule might not apply without them.
 //!
 //! The shrinker keeps an edit of the sequence if the service still fails in the same way, for the same item. After each edit, the reference

@@ -93,15 +93,19 @@ pub fn spelled_out(case: &Case) -> Option<Case> {
 pub fn sequence(case: &Case, last: Option<usize>) -> Option<Sequence> {
     let is_saved_finding = case.found().is_some();
     let is_generated = case.kind().is_data_case() || case.has_generated_data() || is_saved_finding;
-    let is_scenario = !is_generated && !case.clauses.is_empty();
-    of_program(case, last, is_scenario)
+    let is_handwritten = !is_generated && !case.clauses.is_empty();
+    of_program(case, last, is_handwritten)
 }
 
 /// Like [`sequence`], for a program. `None` if it has no step, or one that cannot be spelled out.
 ///
-/// `is_scenario` says that the program was written by hand to test one rule of DynamoDB (a *clause*). The shrinker then keeps the calls
+/// `is_handwritten` says that the program was written by hand to test one rule of DynamoDB (a *clause*). The shrinker then keeps the calls
 /// and options that its author has chosen.
-pub fn of_program(program: &Program, last: Option<usize>, is_scenario: bool) -> Option<Sequence> {
+pub fn of_program(
+    program: &Program,
+    last: Option<usize>,
+    is_handwritten: bool,
+) -> Option<Sequence> {
     let mut constants = BTreeMap::new();
     for name in program.tables.keys() {
         constants.insert(name.clone(), json!(format!("{TABLE_PREFIX}{name}")));
@@ -136,7 +140,7 @@ pub fn of_program(program: &Program, last: Option<usize>, is_scenario: bool) -> 
     Some(Sequence {
         steps,
         buckets: program.buckets.clone(),
-        is_scenario,
+        is_handwritten,
         subject: None,
     })
 }

@@ -8,7 +8,7 @@
 //! was shorter.
 //!
 //! For example, a backup has a margin of 61 s. A wait of 5000 s between a write and the backup may shrink to 61 s, and one of 30 s may not
-//! shrink at all. The failing last step, the *check*, has a margin too, because a read may be stale.
+//! shrink at all. The failing last step, the *final check*, has a margin too, because a read may be stale.
 
 use lookback_cases::margins::{BAND_S, INSTANT_S, LAG_WAIT_S};
 use lookback_protocol::wire::Operation::{
@@ -73,7 +73,7 @@ impl Margins {
     }
 }
 
-/// The least time, in seconds, between any change and the check.
+/// The least time, in seconds, between any change and the final check.
 fn margin_of_check_s(sequence: &Sequence) -> f64 {
     let check = sequence.check();
     // A restart with `keeps` sends some requests, such as DescribeTable, before and after it, and demands equal responses. Just after a
@@ -91,8 +91,8 @@ fn margin_of_check_s(sequence: &Sequence) -> f64 {
     if is_single_change && has_string(check.expected_body(), "$any") {
         return 0.0;
     }
-    // A scenario is a case that was written by hand. Only its author knows for how long the response to this read may be stale.
-    if sequence.is_scenario && check.is_read() {
+    // Only the author of a handwritten case knows for how long the response to this read may be stale.
+    if sequence.is_handwritten && check.is_read() {
         return AS_IN_ORIGINAL;
     }
     BAND_S
@@ -188,7 +188,7 @@ fn is_gap_kept(one: &TimedStep<'_>, other: &TimedStep<'_>, needed_s: f64) -> boo
     !is_too_short
 }
 
-/// Whether every gap from a change to a capture, or to the check, is still long enough.
+/// Whether every gap from a change to a capture, or to the final check, is still long enough.
 pub fn are_kept(sequence: &Sequence) -> bool {
     let timed = timed_steps(sequence);
     let circumstances = Circumstances::of(sequence);
@@ -197,8 +197,8 @@ pub fn are_kept(sequence: &Sequence) -> bool {
         let own_margins = Margins::of(sequence, capture.step);
         let is_check = capture.position == sequence.check_position();
         let (margins, gap_s_min) = if is_check {
-            // The check always counts as a capture, if need be with margins of zero, so that the rules of `Circumstances` that keep a gap
-            // as it was apply to it too. It also has a least gap from every change.
+            // The final check always counts as a capture, if need be with margins of zero, so that the rules of `Circumstances` that keep a
+            // gap as it was apply to it too. It also has a least gap from every change.
             (own_margins.unwrap_or_default(), margin_of_check_s(sequence))
         } else if let Some(margins) = own_margins {
             (margins, 0.0)

@@ -52,7 +52,7 @@ impl OracleError {
 /// What the model rejects in a sequence. An edit must not change that, or a request would be invalid for another reason.
 #[derive(Clone, Debug)]
 pub struct Rejections {
-    /// The message with which the model rejects the check, if it does.
+    /// The message with which the model rejects the final check, if it does.
     pub message_of_check: Option<String>,
     /// Whether an import ends as FAILED on the model.
     pub has_failed_job: bool,
@@ -69,7 +69,7 @@ impl Rejections {
             .collect()
     }
 
-    /// Whether the model accepts or rejects the check as it did in `earlier`, and no import fails now if none did then.
+    /// Whether the model accepts or rejects the final check as it did in `earlier`, and no import fails now if none did then.
     pub fn are_no_worse_than(&self, earlier: &Self) -> bool {
         let has_new_failed_job = self.has_failed_job && !earlier.has_failed_job;
         self.stable_words() == earlier.stable_words() && !has_new_failed_job
@@ -155,10 +155,10 @@ pub async fn allows_any_winner(sequence: &Sequence) -> Result<bool, OracleError>
     Ok(true)
 }
 
-/// Recomputes the expectations of an edited sequence on the model: the outcome of each write, and the items that its check finds. Up to
+/// Recomputes the expectations of an edited sequence on the model: the outcome of each write, and the items that its final check finds. Up to
 /// [`REPAIRS_MAX`] steps that now fail are removed. `None` if the sequence is invalid even then.
 pub async fn completed(mut sequence: Sequence) -> Result<Option<Completed>, OracleError> {
-    // The check of a field has values that the model filled in before the edit. They may be outdated, so go back to its pattern.
+    // The final check of a field has values that the model filled in before the edit. They may be outdated, so go back to its pattern.
     if let Some(check) = sequence.steps.last_mut()
         && let Some(field) = &check.marks.field
     {
@@ -192,7 +192,7 @@ pub async fn completed(mut sequence: Sequence) -> Result<Option<Completed>, Orac
 }
 
 /// Repairs a sequence by removing the first step that fails on the model, such as a read of a table whose creation an edit has
-/// removed. `None` if that step is the check, or if the check cannot do without it.
+/// removed. `None` if that step is the final check, or if the final check cannot do without it.
 fn without_first_failed_step(sequence: Sequence, findings: &Findings) -> Option<Sequence> {
     let Findings(findings) = findings;
     let first = findings

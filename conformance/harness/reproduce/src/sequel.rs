@@ -2,10 +2,10 @@
 //!
 //! A case ends at the service's first wrong response, in the step that is its [check](Sequence::check). Two additions are possible:
 //!
-//! - The *sequel* is reads after the check. If a service wrongly rejects a PutItem, a "fix" could report success and store nothing.
+//! - The *sequel* is reads after the final check. If a service wrongly rejects a PutItem, a "fix" could report success and store nothing.
 //!   So the test goes on to scan the table. Imports and filtered exports are read back likewise.
-//! - A *control* is an item that is written before the check, only to expose a wrong fix. For example, a "fix" could leave an index empty,
-//!   which no read of an empty table would notice. Shrinking removes such items, because the failure does not need them.
+//! - A *companion* is an item that is written before the final check, only to expose a wrong fix. For example, a "fix" could leave an index
+//!   empty, which no read of an empty table would notice. Shrinking removes such items, because the failure does not need them.
 //!
 //! The [`oracle`] computes what the new steps have to return, by running them on the reference model. `oracle::completed` returns the
 //! sequence with those expectations filled in, or `None` if the sequence is not valid on the model.
@@ -28,16 +28,18 @@ const ACTIVE_WITHIN_S: i64 = 1800;
 /// How long a test waits after an added write when it shortens its waits, as it does on an emulator.
 const SHORT_WAIT_S: f64 = 1.0;
 
-/// The sequence with a control before its check, or with reads after it. `None` if neither would tell anything.
-pub async fn with_control_or_sequel(sequence: &Sequence) -> Result<Option<Sequence>, OracleError> {
-    if let Some(controlled) = with_control(sequence) {
-        let completed = oracle::completed(controlled).await?;
+/// The sequence with a companion before its final check, or with reads after it. `None` if neither would tell anything.
+pub async fn with_companion_or_sequel(
+    sequence: &Sequence,
+) -> Result<Option<Sequence>, OracleError> {
+    if let Some(accompanied) = with_companion(sequence) {
+        let completed = oracle::completed(accompanied).await?;
         return Ok(completed.map(|it| it.sequence));
     }
     with_sequel(sequence).await
 }
 
-/// The sequence with reads after its check. `None` if they would tell nothing.
+/// The sequence with reads after its final check. `None` if they would tell nothing.
 async fn with_sequel(sequence: &Sequence) -> Result<Option<Sequence>, OracleError> {
     // What concurrent writes leave behind depends on their order.
     if sequence.is_concurrent() {
@@ -77,7 +79,7 @@ pub fn demand_completion(sequence: &mut Sequence) {
             poll_until_completed(step);
         }
     }
-    // If the poll before the check now demands the same as the check, the check is redundant, and the poll takes its place.
+    // If the poll before the final check now demands the same as the final check, the final check is redundant, and the poll takes its place.
     if check_repeats_poll_of_import(sequence) {
         sequence.steps.pop();
     }
@@ -94,7 +96,7 @@ fn poll_until_completed(poll: &mut Step) {
     });
 }
 
-/// Whether the check only asserts the status of an import for which the step before it has already polled.
+/// Whether the final check only asserts the status of an import for which the step before it has already polled.
 fn check_repeats_poll_of_import(sequence: &Sequence) -> bool {
     let [.., poll, check] = sequence.steps.as_slice() else {
         return false;
@@ -103,7 +105,7 @@ fn check_repeats_poll_of_import(sequence: &Sequence) -> bool {
     is_same_call && poll.polls() && check.expected_body().has(IMPORT_STATUS)
 }
 
-/// Whether the check asserts a field of an export's description.
+/// Whether the final check asserts a field of an export's description.
 fn describes_export(check: &Step) -> bool {
     !check.polls() && check.expected_body().has("ExportDescription")
 }
@@ -114,8 +116,8 @@ fn after_last_action(sequence: &Sequence, end: usize) -> Option<usize> {
     Some(last_action + 1)
 }
 
-/// Adds a PutItem before a filtered export of an empty table, so that the sequel can show whether the filter is applied. The check alone
-/// only shows that the response repeats the filter. `None` if the sequence is of another kind.
+/// Adds a PutItem before a filtered export of an empty table, so that the sequel can show whether the filter is applied. The final check
+/// alone only shows that the response repeats the filter. `None` if the sequence is of another kind.
 fn with_filtered_item(sequence: &Sequence) -> Option<Sequence> {
     if sequence.writes_items()
         || sequence.mentions("INCREMENTAL_EXPORT")
@@ -138,14 +140,14 @@ fn with_filtered_item(sequence: &Sequence) -> Option<Sequence> {
     Some(longer)
 }
 
-/// Adds a control: a write before the period of an incremental export, or before an index is read. Without it, an export that ignores its
-/// period would pass, and so would an index that is never filled. `None` if the check reads neither, or if an earlier write already serves
-/// as a control.
-fn with_control(sequence: &Sequence) -> Option<Sequence> {
+/// Adds a companion: a write before the period of an incremental export, or before an index is read. Without it, an export that ignores its
+/// period would pass, and so would an index that is never filled. `None` if the final check reads neither, or if an earlier write already
+/// serves as a companion.
+fn with_companion(sequence: &Sequence) -> Option<Sequence> {
     let check = sequence.check();
     let setup = sequence.setup();
     let position = if check.checks_records() {
-        // The check reads an incremental export. Its period starts at the first time that the sequence stores in a variable.
+        // The final check reads an incremental export. Its period starts at the first time that the sequence stores in a variable.
         let start_of_period = setup.iter().position(Step::stores_time)?;
         after_last_action(sequence, start_of_period)?
     } else if check.index().is_some() && !sequence.writes_items() {
@@ -155,16 +157,16 @@ fn with_control(sequence: &Sequence) -> Option<Sequence> {
         return None;
     };
     let has_earlier_write = setup.iter().take(position).any(|it| it.writes_items());
-    // `put_and_wait` writes to the first table, so that has to be the only one. An imported table gets no control.
+    // `put_and_wait` writes to the first table, so that has to be the only one. An imported table gets no companion.
     let has_one_created_table = sequence.definitions().count() == 1 && sequence.calls(CreateTable);
     if has_earlier_write || !has_one_created_table {
         return None;
     }
-    let mut controlled = sequence.clone();
-    controlled
+    let mut accompanied = sequence.clone();
+    accompanied
         .steps
         .splice(position..position, put_and_wait(sequence)?);
-    Some(controlled)
+    Some(accompanied)
 }
 
 /// A PutItem of a new item with every index key, and a wait long enough that any later backup or export must include it.
@@ -192,8 +194,8 @@ fn unused_value(attribute_type: &str, used: &[Value]) -> Option<Value> {
     simplest_first.find(|value| !used.contains(value))
 }
 
-/// The steps that read what the check has waited for or written. The last one expects an empty list, which the oracle later replaces by the
-/// right items.
+/// The steps that read what the final check has waited for or written. The last one expects an empty list, which the oracle later replaces
+/// by the right items.
 fn reads_after(sequence: &Sequence) -> Option<Vec<Step>> {
     let check = sequence.check();
     if check.writes_items() {
@@ -226,7 +228,7 @@ fn reads_after_export(sequence: &Sequence) -> Option<Vec<Step>> {
     Some(vec![step::export(&template(arn_variable), Some(no_items))])
 }
 
-/// Scans the table of the last import, if the check is that the import completes or that its table becomes active.
+/// Scans the table of the last import, if the final check is that the import completes or that its table becomes active.
 fn reads_after_import(sequence: &Sequence) -> Option<Vec<Step>> {
     let check = sequence.check();
     let import = sequence.iter().rfind(|it| it.input().has("InputFormat"))?;

@@ -1,7 +1,7 @@
 //! [`Sequence`]: a case as a flat list of literal steps, with loops and generated data expanded. The shrinker edits sequences, and
 //! `pytest` writes them as tests.
 //!
-//! The last step is the one that fails, and is called the *check*. The steps before it are its *setup*.
+//! The last step is the one that fails, and is called the *final check*. The steps before it are its *setup*.
 
 use std::collections::BTreeSet;
 
@@ -26,11 +26,11 @@ pub struct Sequence {
     pub steps: Vec<Step>,
     /// The variables that hold the names of its S3 buckets.
     pub buckets: Vec<String>,
-    /// Whether it comes from a *scenario*: a case that was written by hand to test one rule of DynamoDB. The rule might not apply without
-    /// the calls and options that its author chose, so many edits leave a scenario alone.
-    pub is_scenario: bool,
-    /// The wrong item that the original failure reported, if there is one. An edit counts only if the check still finds this item wrong, so
-    /// that shrinking does not drift to another defect.
+    /// Whether it comes from a case that was written by hand to test one rule of DynamoDB. The rule might not apply without
+    /// the calls and options that its author chose, so many edits leave such a case alone.
+    pub is_handwritten: bool,
+    /// The wrong item that the original failure reported, if there is one. An edit counts only if the final check still finds this item
+    /// wrong, so that shrinking does not drift to another defect.
     pub subject: Option<TrackedItem>,
 }
 
@@ -47,7 +47,7 @@ impl Sequence {
         self.setup().len()
     }
 
-    /// The steps before the check.
+    /// The steps before the final check.
     pub fn setup(&self) -> &[Step] {
         self.steps.split_last().map_or(&[], |(_, setup)| setup)
     }
@@ -57,7 +57,7 @@ impl Sequence {
         Self {
             steps,
             buckets: self.buckets.clone(),
-            is_scenario: self.is_scenario,
+            is_handwritten: self.is_handwritten,
             subject: self.subject.clone(),
         }
     }
@@ -79,7 +79,7 @@ impl Sequence {
         self.iter().enumerate().filter(move |(_, step)| holds(step))
     }
 
-    /// Like `select`, but excludes the check.
+    /// Like `select`, but excludes the final check.
     pub fn select_setup(
         &self,
         holds: impl Fn(&Step) -> bool,
@@ -111,7 +111,7 @@ impl Sequence {
         }
     }
 
-    /// Without the steps at these positions. `None` if the check is among them.
+    /// Without the steps at these positions. `None` if the final check is among them.
     pub fn without(mut self, positions: &BTreeSet<usize>) -> Option<Self> {
         if positions.contains(&self.check_position()) {
             return None;
@@ -120,14 +120,14 @@ impl Sequence {
         Some(self)
     }
 
-    /// Removes the steps at these positions, of which none may be that of the check.
+    /// Removes the steps at these positions, of which none may be that of the final check.
     pub fn remove(&mut self, positions: &BTreeSet<usize>) {
         let steps = std::mem::take(&mut self.steps).into_iter().enumerate();
         let kept = steps.filter(|(position, _)| !positions.contains(position));
         self.steps = kept.map(|(_, step)| step).collect();
     }
 
-    /// A copy in which `change` has been applied to the check.
+    /// A copy in which `change` has been applied to the final check.
     pub fn with_check(&self, change: impl FnOnce(&mut Step)) -> Self {
         let mut other = self.clone();
         other.change(self.check_position(), change);

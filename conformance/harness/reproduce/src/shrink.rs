@@ -1,8 +1,9 @@
 //! Shrinks a failing case to the calls that its failure needs. `check` and `explore` call [`reproduce`].
 //!
 //! The case becomes a [`Sequence`], a flat list of *literal* steps: its loops and generated data are expanded. The sequence ends with the
-//! failing step, the *check*. Each edit of it gives a *candidate*. The reference model (the [`oracle`]) computes what the candidate must
-//! return, and the service then runs it, which counts as a *try*. A candidate that still fails in the same way becomes the new *best* case.
+//! failing step, the *final check*. Each edit of it gives a *candidate*. The reference model (the [`oracle`]) computes what the candidate
+//! must return, and the service then runs it, which counts as a *try*. A candidate that still fails in the same way becomes the new *best*
+//! case.
 //!
 //! For example, 200 writes, a backup, a restore and a Scan that misses one item shrink to the write of that item, the backup, the restore
 //! and the Scan.
@@ -102,10 +103,10 @@ impl std::fmt::Display for NotReproduced {
 struct Failing {
     sequence: Sequence,
     failure: Failure,
-    /// The message with which the model rejects the check, and whether an import fails on the model. An edit must neither change that
+    /// The message with which the model rejects the final check, and whether an import fails on the model. An edit must neither change that
     /// rejection nor make an import fail, or the case would test something else.
     rejections: Rejections,
-    /// What the service gets wrong before the check. A generated test would stop at the first of these, so fewer are better.
+    /// What the service gets wrong before the final check. A generated test would stop at the first of these, so fewer are better.
     earlier: Vec<Failure>,
 }
 
@@ -287,7 +288,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
     }
 
     /// Returns the steps of the pytest file for `best`, which may check more than its case file. Also changes `best.sequence`: it records
-    /// how far each wait may be shortened, and may make the check stricter.
+    /// how far each wait may be shortened, and may make the final check stricter.
     async fn prepare_test(&self, best: &mut Failing) -> Sequence {
         let failure = &best.failure;
         let earlier_count = best.earlier.len();
@@ -316,7 +317,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
             sequel::demand_completion(&mut test);
         }
         // Add reads of what was stored, or an item that exposes a wrong fix, so that merely reporting success does not pass.
-        let extended = Box::pin(sequel::with_control_or_sequel(&test)).await;
+        let extended = Box::pin(sequel::with_companion_or_sequel(&test)).await;
         match self.unless_oracle_failed(extended).flatten() {
             Some(longer) if self.expects_only_guarantees(&longer).await => longer,
             _ => test,
@@ -325,7 +326,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
 
     /// Describes a failing sequence for the caller of [`reproduce`]. `rate` decides how often its test runs.
     fn report(&self, mut failing: Failing, ending: ShrinkEnding, rate: Rate) -> Reproduction {
-        // The run that saw the failure may have had a different number of wait steps, and so the check at another position. Set the
+        // The run that saw the failure may have had a different number of wait steps, and so the final check at another position. Set the
         // failure's step index to the position in this sequence, because a replay of the case relies on it.
         let finding = &mut failing.failure.finding;
         if finding.step.index.is_some() {

@@ -1,5 +1,5 @@
-//! Builds the [`Sequence`] from which shrinking starts, for `shrink::first`. It ends with one failing step, the *check*, and the earlier
-//! steps lose their assertions.
+//! Builds the [`Sequence`] from which shrinking starts, for `shrink::first`. It ends with one failing step, the *final check*, and the
+//! earlier steps lose their assertions.
 //!
 //! A failure can often be shown by more than one check, and each choice is an [`FinalCheck`]. For example, a restored table lacks an item that
 //! the source table had already lost. One ending scans the source table after its last write, and another is the original Scan of the
@@ -216,7 +216,7 @@ fn import_status(status: Value) -> Value {
     json!({ "ImportTableDescription": { "ImportStatus": status } })
 }
 
-/// Whether the check polls for the completion of an import which, according to the finding, has failed.
+/// Whether the final check polls for the completion of an import which, according to the finding, has failed.
 fn awaits_failed_import(check: &Step, finding: &Finding) -> bool {
     let awaits_completion = check.polls() && check.expected_body().is(IMPORT_STATUS, "COMPLETED");
     awaits_completion && finding.got.string().is_some_and(|got| got == "FAILED")
@@ -231,7 +231,7 @@ fn poll_until_import_ends(poll: &mut Step) {
 }
 
 /// Concurrent writes to one item are followed by a read that stores the surviving value in a variable, and `marks.winner` on each write
-/// names that variable. `tidied` removes writes whose variable no step sets. If the check takes the place of that read, the writes must
+/// names that variable. `tidied` removes writes whose variable no step sets. If the final check takes the place of that read, the writes must
 /// stay, so this clears the mark on those at the end of `steps`.
 fn unmark_final_race(steps: &mut [Step]) {
     for step in steps.iter_mut().rev() {
@@ -256,12 +256,12 @@ impl FinalCheck {
         Self::with_new_check(position, step::items_from_oracle(table))
     }
 
-    /// The steps of `whole` before this ending, without their assertions, and then its check.
+    /// The steps of `whole` before this ending, without their assertions, and then its final check.
     pub(crate) fn applied_to(&self, whole: &Sequence, finding: &Finding) -> Sequence {
         let setup = whole.iter().take(self.position);
         let mut steps = Vec::from_iter(setup.filter_map(without_assertions));
         let mut check = self.check.clone();
-        // An import that has failed will never complete. So one step waits for its end, and the check looks only once.
+        // An import that has failed will never complete. So one step waits for its end, and the final check looks only once.
         if awaits_failed_import(&check, finding) {
             poll_until_import_ends(&mut check);
             steps.push(check.clone());

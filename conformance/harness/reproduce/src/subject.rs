@@ -1,8 +1,8 @@
 //! The *subject*: the wrong item that was reported. Shrinking tracks it, so that it does not drift to another defect.
 //!
-//! If the service returned other items correctly, one of them must stay as a *control*. For example, a restore loses the item `b`, and
+//! If the service returned other items correctly, one of them must stay as a *companion*. For example, a restore loses the item `b`, and
 //! keeps `a`. If it loses `a` too after an edit, the edit has probably exposed another defect, such as one that loses everything. No right
-//! item is then left as a control, so the edit is rejected.
+//! item is then left as a companion, so the edit is rejected.
 //!
 //! Items are compared with `item::has(part, item)`, which says whether `item` has at least the attributes of `part`.
 
@@ -25,8 +25,8 @@ pub struct TrackedItem {
     pub key: Item,
     /// The name of the wrong attribute, stored as the item `{name: null}`. `None` if the whole item is wrong.
     pub attribute: Option<Item>,
-    /// Whether the failing read must also return another item correctly, as a control.
-    pub needs_control: bool,
+    /// Whether the failing read must also return another item correctly, as a companion.
+    pub needs_companion: bool,
 }
 
 /// Expands the templates in an item. `None` if it has a variable that is bound only at run time.
@@ -84,13 +84,13 @@ impl TrackedItem {
         let is_missing_or_changed =
             matches!(failure.mismatch()?, Mismatch::Missing | Mismatch::Changed);
         let key = key_in_sequence(sequence, wrong_key)?;
-        // Without a control, a service that loses every item, or ignores the whole filter, would fail in the same way.
+        // Without a companion, a service that loses every item, or ignores the whole filter, would fail in the same way.
         let may_drift = is_missing_or_changed || sequence.has_filter();
         let wrong_name = failure.attributes().next();
         Some(Self {
             key,
             attribute: wrong_name.map(|name| Item::from_iter([(escaped(name), Value::Null)])),
-            needs_control: may_drift && failure.has_right_item(),
+            needs_companion: may_drift && failure.has_right_item(),
         })
     }
 
@@ -99,15 +99,15 @@ impl TrackedItem {
         resolved(&self.key).is_some_and(|it| item::has(&it, key))
     }
 
-    /// Whether a failure is about the subject's item and attribute. If the subject needs a control, the failing read must also have
+    /// Whether a failure is about the subject's item and attribute. If the subject needs a companion, the failing read must also have
     /// returned some item correctly.
     pub fn is_shown_by(&self, failure: &Failure) -> bool {
         let Some(key) = failure.key() else {
             // The failure of a read by key does not report a key, so there is nothing to compare.
             return true;
         };
-        let lacks_control = self.needs_control && !failure.has_right_item();
-        self.has_key(key) && self.is_attribute_wrong_in(failure) && !lacks_control
+        let lacks_companion = self.needs_companion && !failure.has_right_item();
+        self.has_key(key) && self.is_attribute_wrong_in(failure) && !lacks_companion
     }
 
     /// Whether the tracked attribute is among the wrong ones. True if none is tracked.
@@ -125,30 +125,30 @@ impl TrackedItem {
         failure.wrong_keys().iter().all(|it| self.has_key(it))
     }
 
-    /// The keys of the items that a smaller sequence has to keep: the subject's and, if it needs a control, those of the
-    /// `control_count` smallest items that the service has returned correctly.
-    pub fn keys_with_controls(
+    /// The keys of the items that a smaller sequence has to keep: the subject's and, if it needs a companion, those of the
+    /// `companion_count` smallest items that the service has returned correctly.
+    pub fn keys_with_companions(
         &self,
         sequence: &Sequence,
         failure: &Failure,
-        control_count: usize,
+        companion_count: usize,
     ) -> Vec<Value> {
         let own_key = Value::from(self.key.clone());
-        if !self.needs_control {
+        if !self.needs_companion {
             return vec![own_key];
         }
         let mut items = Vec::from_iter(expected_items(sequence));
         items.sort_by_cached_key(|item| Value::from((*item).clone()).to_string().len());
-        let mut controls = Vec::new();
+        let mut companions = Vec::new();
         for item in items {
-            if controls.len() == control_count {
+            if companions.len() == companion_count {
                 break;
             }
             let key = key_of(item, &own_key);
             if is_right(&key, failure) {
-                controls.push(Value::from(key));
+                companions.push(Value::from(key));
             }
         }
-        [vec![own_key], controls].concat()
+        [vec![own_key], companions].concat()
     }
 }

@@ -1,7 +1,7 @@
 //! Cleans up a [`Sequence`] after an edit by the shrinker, so that each edit needs to make only its own change.
 //!
 //! For example, an edit removes a CreateBackup. The restore that uses the backup's ARN then goes too, and so does the poll for the restored
-//! table. If two waits have become neighbours, they merge. The failing last step, the *check*, is never removed.
+//! table. If two waits have become neighbours, they merge. The failing last step, the *final check*, is never removed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ use crate::json::{Json, template};
 use crate::sequence::Sequence;
 use crate::step::{self, Action, Overlap, Step};
 
-/// A tidy sequence without the steps at these positions. `None` if the check is among them.
+/// A tidy sequence without the steps at these positions. `None` if the final check is among them.
 pub fn without(sequence: Sequence, positions: &BTreeSet<usize>) -> Option<Sequence> {
     let tables = sequence.tables();
     Some(tidied(sequence.without(positions)?, &tables))
@@ -23,7 +23,7 @@ pub fn without(sequence: Sequence, positions: &BTreeSet<usize>) -> Option<Sequen
 
 /// Cleans up an edited sequence. `tables` are those that it created before the edit.
 pub fn tidied(mut sequence: Sequence, tables: &[String]) -> Sequence {
-    // Set the check aside, so that none of the next three `remove_` calls can remove it. Its *bindings*, the variables that it sets
+    // Set the final check aside, so that none of the next three `remove_` calls can remove it. Its *bindings*, the variables that it sets
     // from its response, are dropped, because no step follows that could use them.
     let Some(mut check) = sequence.steps.pop() else {
         return sequence;

@@ -4,7 +4,7 @@
 //! Most waits exist only for DynamoDB's tolerances, such as the minute around a backup, but a defect may need time too. So a wait is
 //! shortened only if the service still fails, and the reference model still passes when it has no *lag*. The lag is how far the latest
 //! restorable time is behind the clock. The [`RestorableLag`] says how that time behaves on the service: it `Follows` the clock, it `Lags`, or it
-//! is `Stuck`, which means that it was not seen to advance. The *check* is the failing last step of the case.
+//! is `Stuck`, which means that it was not seen to advance. The *final check* is the failing last step of the case.
 //!
 //! For example, a case waits 61 s twice, and the defect needs 5 s in the second wait. With both waits at 0 s, and then at 2 s, the service
 //! passes. At 10 s it fails. Each wait is then tried at its minimum, which leaves 0 s and 10 s.
@@ -114,7 +114,7 @@ fn uses_timestamp(step: &Step) -> bool {
 }
 
 /// The period of the sequence's incremental export. `None` unless there is exactly one such export, its request only has to succeed, and
-/// the check compares exported records.
+/// the final check compares exported records.
 fn period(sequence: &Sequence) -> Option<ExportPeriod> {
     let exports = sequence.select(|it| it.input().has("IncrementalExportSpecification"));
     let [(export, request)] = Vec::from_iter(exports)[..] else {
@@ -174,14 +174,14 @@ fn with_cuts(sequence: &Sequence, cuts: &[PeriodCut]) -> Sequence {
 
 /// Reruns a sequence on the service with different waits.
 struct WaitSearch<'a, R> {
-    /// Whether the service fails the check of a sequence as before.
+    /// Whether the service fails the final check of a sequence as before.
     reproduces: R,
     limits: Limits<'a>,
     window: RestorableLag,
 }
 
 impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> WaitSearch<'_, R> {
-    /// Whether the service still fails the check, with the polling timeout that a test has when waits are shortened.
+    /// Whether the service still fails the final check, with the polling timeout that a test has when waits are shortened.
     async fn still_fails(&self, mut sequence: Sequence) -> bool {
         if let Some(check) = sequence.steps.last_mut() {
             // The runner repeats a check that polls, and one that reads an index, which is only eventually consistent.

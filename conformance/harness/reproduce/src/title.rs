@@ -1,4 +1,4 @@
-//! Describes the failure of a [`Reproduction`], a shrunk case, as a title for reports and as the name of its test. The *check* is the
+//! Describes the failure of a [`Reproduction`], a shrunk case, as a title for reports and as the name of its test. The *final check* is the
 //! last step of that case, which is the one that fails.
 //!
 //! A title has up to three parts, as in "an import ends as FAILED with Delimiter (ItemValidationError)":

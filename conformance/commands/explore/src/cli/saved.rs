@@ -85,7 +85,7 @@ impl Failures {
             SaveEvent::NotReproduced { cause, .. } => (cause.to_string(), None),
             SaveEvent::Saved { cause, path, .. }
             | SaveEvent::Merged { cause, path }
-            | SaveEvent::Twin { cause, path, .. }
+            | SaveEvent::Lookalike { cause, path, .. }
             | SaveEvent::Other { cause, path }
             | SaveEvent::NotShrunk { cause, path, .. } => (cause.to_owned(), Some(path.to_owned())),
         };
@@ -174,7 +174,11 @@ impl FailingCause {
                     path: path.to_owned(),
                 });
             }
-            SaveEvent::Merged { path: original, .. } | SaveEvent::Twin { twin: original, .. } => {
+            SaveEvent::Merged { path: original, .. }
+            | SaveEvent::Lookalike {
+                lookalike: original,
+                ..
+            } => {
                 story.note = format!(" (probably the defect of {})", original.display());
                 // The terminal then lists only the title and the note.
                 story.is_repetition = true;

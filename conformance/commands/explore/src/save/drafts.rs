@@ -27,8 +27,8 @@ use super::entry::{Entry, Paths};
 pub(crate) enum Stored {
     /// In a case file of its own, usually with a test.
     Own(Paths),
-    /// In a case file without a test. Its *twin*, another case that seems to show the same defect, already has one.
-    Twin { case: PathBuf, twin: PathBuf },
+    /// In a case file without a test. Its *lookalike*, another case that seems to show the same defect, already has one.
+    Lookalike { case: PathBuf, lookalike: PathBuf },
     /// As a further cause of an existing case that makes the same calls.
     Merged { case: PathBuf },
 }
@@ -68,12 +68,12 @@ impl Drafts {
         self.entries().get(first_cause).cloned()
     }
 
-    /// The first cause of each case that is worth shrinking further: it is not shrunk, and has no twin with a test.
+    /// The first cause of each case that is worth shrinking further: it is not shrunk, and has no lookalike with a test.
     pub(crate) fn unshrunk(&self) -> Vec<String> {
         let entries = self.entries();
         entries
             .iter()
-            .filter(|(_, entry)| !entry.found.shrunk && tested_twin(&entries, entry).is_none())
+            .filter(|(_, entry)| !entry.found.shrunk && tested_lookalike(&entries, entry).is_none())
             .map(|(first_cause, _)| first_cause.clone())
             .collect()
     }
@@ -123,16 +123,16 @@ impl Drafts {
             return self.merge(entry, existing, shrunk, corpus);
         }
         entry.defect = shrunk.defect();
-        let twin = tested_twin(&self.entries(), &entry);
-        let stored = match twin {
-            Some(twin) => {
+        let lookalike = tested_lookalike(&self.entries(), &entry);
+        let stored = match lookalike {
+            Some(lookalike) => {
                 entry.replace_case(shrunk, &self.command);
                 entry.remove_test()?;
-                // Mark the case as a draft although it is shrunk. If the twin is fixed and this case still fails, a later run then takes it
-                // up again and writes its test.
+                // Mark the case as a draft although it is shrunk. If the lookalike is fixed and this case still fails, a later run then
+                // takes it up again and writes its test.
                 entry.found.shrunk = false;
                 let case = entry.write_case(&self.folder)?;
-                Stored::Twin { case, twin }
+                Stored::Lookalike { case, lookalike }
             }
             None => Stored::Own(entry.write(shrunk, &self.folder, corpus, &self.command)?),
         };
@@ -237,13 +237,13 @@ impl Drafts {
 }
 
 /// The path of another case that has a test for the defect of `entry`.
-fn tested_twin(entries: &BTreeMap<String, Entry>, entry: &Entry) -> Option<PathBuf> {
+fn tested_lookalike(entries: &BTreeMap<String, Entry>, entry: &Entry) -> Option<PathBuf> {
     let defect = entry.defect.as_ref()?;
     for other in entries.values() {
-        let is_twin = other.path() != entry.path() && other.defect.as_ref() == Some(defect);
+        let is_lookalike = other.path() != entry.path() && other.defect.as_ref() == Some(defect);
         // The test of a draft from an earlier run does not count, because it is about to be replaced.
         let is_earlier_draft = other.is_from_earlier_run && !other.found.shrunk;
-        if is_twin && other.has_test() && !is_earlier_draft {
+        if is_lookalike && other.has_test() && !is_earlier_draft {
             return other.path().map(PathBuf::from);
         }
     }

@@ -29,12 +29,12 @@ pub enum SaveEvent<'a> {
     /// It shrank to the same calls as the existing case at `path`, which now covers this cause too.
     #[non_exhaustive]
     Merged { cause: &'a str, path: &'a Path },
-    /// Its case is saved without a test, because the case in the file `twin` seems to show the same defect and has one.
+    /// Its case is saved without a test, because the case in the file `lookalike` seems to show the same defect and has one.
     #[non_exhaustive]
-    Twin {
+    Lookalike {
         cause: &'a str,
         path: &'a Path,
-        twin: &'a Path,
+        lookalike: &'a Path,
     },
     /// Shrinking it revealed a different defect, which was saved as a case of its own.
     #[non_exhaustive]
@@ -79,10 +79,10 @@ impl<'a> SaveEvent<'a> {
                     why: shrunk.why_no_test(),
                 },
             },
-            Stored::Twin { case, twin } => Self::Twin {
+            Stored::Lookalike { case, lookalike } => Self::Lookalike {
                 cause,
                 path: case,
-                twin,
+                lookalike,
             },
             Stored::Merged { case } => Self::Merged { cause, path: case },
         }

@@ -5,7 +5,7 @@
 pub enum Kind {
     /// Any program outside the catalogue's `data-*` groups: a case that tests one clause, a user's case, or a drawn program.
     #[default]
-    Scenario,
+    Plain,
     /// Takes data through a recovery path.
     Data,
     /// A data case with fixed, literal items. Its file names them in the field `story`.
@@ -16,7 +16,7 @@ impl Kind {
     /// The only place that reads a kind from an id. It serves loaded cases, and stored reports, which have nothing but ids.
     pub fn of_id(id: &str) -> Self {
         if !id.starts_with("data-") {
-            return Self::Scenario;
+            return Self::Plain;
         }
         if id.contains("/story") {
             Self::Fixed

@@ -58,9 +58,9 @@ fn without_attribute(name: String) -> Edit {
 }
 
 /// Renames the keys of the first table to `pk` and `sk`, and the other attributes to `a`, `b` and so on. A case that was written by hand, a
-/// [scenario](Sequence::is_scenario), keeps the names that its author chose.
+/// [handwritten case](Sequence::is_handwritten), keeps the names that its author chose.
 pub fn short_names(sequence: &Sequence) -> Vec<Edit> {
-    if sequence.is_scenario {
+    if sequence.is_handwritten {
         return Vec::new();
     }
     let first_table = sequence.definitions().next();

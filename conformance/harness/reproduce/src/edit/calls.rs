@@ -1,7 +1,7 @@
 //! Shrinking passes that remove steps, or single writes within a step. Used by `edit::PASSES` and `guesses`.
 //!
 //! A *pass* proposes edits, and the shrinker keeps those after which the case still fails. None of these passes removes the failing last
-//! step, the [check](Sequence::check). The steps before the check are the *setup*.
+//! step, the [check](Sequence::check). The steps before the final check are the *setup*.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ fn made_sequential(group: Group) -> Edit {
     })
 }
 
-/// One edit for each entry (a write, a key or an uploaded line) that `is_removed` selects. The check's only entry is never removed.
+/// One edit for each entry (a write, a key or an uploaded line) that `is_removed` selects. The final check's only entry is never removed.
 fn without_entries(sequence: &Sequence, is_removed: impl Fn(&Step, &Value) -> bool) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, step) in sequence.iter().enumerate() {
@@ -80,8 +80,8 @@ fn as_in_csv(key: &Value) -> Value {
 pub fn without_any_steps(sequence: &Sequence) -> Vec<Edit> {
     let steps = sequence.select_setup(|step| {
         let is_write = step.writes_items() && !step.is_racing_write();
-        // Steps that create a table stay. The shrinker tries many removals together, and the check probably needs the table, so one such
-        // removal would spoil all the others.
+        // Steps that create a table stay. The shrinker tries many removals together, and the final check probably needs the table, so one
+        // such removal would spoil all the others.
         let creates_table = step.created_table().is_some();
         is_write || (is_removable_non_write(sequence, step) && !creates_table)
     });
@@ -97,27 +97,27 @@ pub fn without_non_writes(sequence: &Sequence) -> Vec<Edit> {
 /// Whether a step that writes no items may be removed by itself.
 fn is_removable_non_write(sequence: &Sequence, step: &Step) -> bool {
     // Polling normally goes together with the call that it waits for. Polling as another account or region is unrelated to the tables of
-    // the check, so it may be removed separately.
+    // the final check, so it may be removed separately.
     let polls_as_usual_caller = step.awaits_work() && step.caller().is_none();
     let is_left_to_other_passes = step.is_wait() || step.is_let() || step.writes_items();
     // A precondition is a read by which a handwritten case verifies or awaits its setup.
     if polls_as_usual_caller || is_left_to_other_passes || is_precondition(sequence, step) {
         return false;
     }
-    if !sequence.is_scenario {
+    if !sequence.is_handwritten {
         return true;
     }
-    // A *scenario* is a handwritten case. It keeps its successful changes, because the rule that it tests may be about them.
+    // A handwritten case keeps its successful changes, because the rule that it tests may be about them.
     step.is_read() || step.wants_error() || step.calls(CreateTable)
 }
 
 /// For each restored or imported table (a *copy*), from last to first, tries to do without the restore or the import. One edit creates
 /// an empty table of that name instead. Another uses the table that was created before it, which is probably its source. Both then call
-/// [`slice()`] to remove the steps on which the check no longer depends, such as the backup.
+/// [`slice()`] to remove the steps on which the final check no longer depends, such as the backup.
 ///
-/// A handwritten case (a *scenario*) is left alone, because the rule that it tests may be about the restore or the import.
+/// A handwritten case is left alone, because the rule that it tests may be about the restore or the import.
 pub fn without_copying(sequence: &Sequence) -> Vec<Edit> {
-    if sequence.is_scenario {
+    if sequence.is_handwritten {
         return Vec::new();
     }
     let mut edits = Vec::new();

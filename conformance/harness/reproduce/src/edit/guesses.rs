@@ -2,7 +2,7 @@
 //! passes, because a right one saves most of the runs.
 //!
 //! For example, a restored table lacks one of 200 items. The first guess writes only that item (the [subject](crate::subject::TrackedItem))
-//! and one *control*: an item that the service returned correctly, and that is kept for comparison.
+//! and one *companion*: an item that the service returned correctly, and that is kept for comparison.
 
 use serde_json::Value;
 
@@ -12,8 +12,8 @@ use crate::sequence::Sequence;
 use crate::step;
 use crate::symptom::Failure;
 
-const ONE_CONTROL: usize = 1;
-const SEVERAL_CONTROLS: usize = 8;
+const ONE_COMPANION: usize = 1;
+const SEVERAL_COMPANIONS: usize = 8;
 /// Two guesses keep all keys, and instead drop the writes that exceed one of these sizes.
 const WRITE_BYTES_MAX: [usize; 2] = [1024, 32 * 1024];
 
@@ -21,10 +21,10 @@ const WRITE_BYTES_MAX: [usize; 2] = [1024, 32 * 1024];
 /// guess that cannot be built is left out.
 pub fn guesses(sequence: &Sequence, failure: &Failure) -> Vec<Sequence> {
     let sliced = applied(sequence, &slice::sliced(sequence));
-    // Reduces `base` to the writes of the wrong item, and of up to `control_count` controls.
-    let with_few_keys = |base: &Sequence, control_count: usize| {
+    // Reduces `base` to the writes of the wrong item, and of up to `companion_count` companions.
+    let with_few_keys = |base: &Sequence, companion_count: usize| {
         let keys = match &sequence.subject {
-            Some(subject) => subject.keys_with_controls(sequence, failure, control_count),
+            Some(subject) => subject.keys_with_companions(sequence, failure, companion_count),
             // No item is known to be wrong, so any one may do.
             None => vec![first_key(sliced.as_ref()?)?],
         };
@@ -32,11 +32,11 @@ pub fn guesses(sequence: &Sequence, failure: &Failure) -> Vec<Sequence> {
     };
     let mut guesses = Vec::new();
     if let Some(sliced) = &sliced {
-        guesses.extend(with_few_keys(sliced, ONE_CONTROL));
-        guesses.extend(with_few_keys(sliced, SEVERAL_CONTROLS));
+        guesses.extend(with_few_keys(sliced, ONE_COMPANION));
+        guesses.extend(with_few_keys(sliced, SEVERAL_COMPANIONS));
     }
     // The defect may need a step that has no effect on a correct service, and that the slice therefore lacks.
-    guesses.extend(with_few_keys(sequence, ONE_CONTROL));
+    guesses.extend(with_few_keys(sequence, ONE_COMPANION));
     if let Some(sliced) = sliced {
         for bytes_max in WRITE_BYTES_MAX {
             let edits = calls::without_large_writes(&sliced, bytes_max);

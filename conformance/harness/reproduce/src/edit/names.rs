@@ -1,7 +1,7 @@
 //! The last shrinking pass of `edit::PASSES`. It names tables and variables by their roles, so that two failures with the same calls
 //! produce the same test. For example, the first two tables that are restored get names that end in `restored` and `restored2`.
 //!
-//! `${case}` in a name stands for the prefix that a running case gives to its resources. A *scenario* is a case that was written by hand to
+//! `${case}` in a name stands for the prefix that a running case gives to its resources. A *handwritten case* was written to
 //! test one rule of DynamoDB. It keeps the names of its objects and indexes, because the rule may depend on them.
 
 use std::collections::BTreeMap;
@@ -144,7 +144,7 @@ fn rename_labels(sequence: &mut Sequence) {
 
 /// Renames the uploaded object to `source/data`, if there is exactly one.
 fn rename_objects(sequence: &mut Sequence) {
-    if sequence.is_scenario || sequence.select(Step::is_upload).count() != 1 {
+    if sequence.is_handwritten || sequence.select(Step::is_upload).count() != 1 {
         return;
     }
     for step in &mut sequence.steps {
@@ -164,7 +164,7 @@ fn rename_index(sequence: &mut Sequence) {
         .flat_map(|it| it.list("GlobalSecondaryIndexes"));
     let names = Vec::from_iter(indexes.filter_map(|it| Some(it.text("IndexName")?.to_owned())));
     if let [name] = &names[..]
-        && !sequence.is_scenario
+        && !sequence.is_handwritten
     {
         let renamed = |text: &str| Value::from(if text == name { "index" } else { text });
         for step in &mut sequence.steps {

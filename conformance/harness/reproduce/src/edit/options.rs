@@ -75,13 +75,13 @@ const ONE_PAGE_WRITES_MAX: usize = 2;
 
 /// One edit for each optional part of each step.
 ///
-/// A [scenario](Sequence::is_scenario) is a case that was written by hand to test one rule of DynamoDB. Only its assertions are edited,
+/// A [handwritten case](Sequence::is_handwritten) tests one rule of DynamoDB. Only its assertions are edited,
 /// because the rule may be about any option of its requests.
 pub fn without_options(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, step) in sequence.iter().enumerate() {
         edits.extend(without_partial_items(position, step));
-        if sequence.is_scenario {
+        if sequence.is_handwritten {
             continue;
         }
         for pointer in option_pointers(step) {

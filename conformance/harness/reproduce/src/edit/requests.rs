@@ -32,9 +32,9 @@ pub fn request_pointers(step: &Step) -> Vec<String> {
 /// Decodes the source files of imports into items, so that the passes on items apply to them. `InputFormatOptions` is removed, because
 /// CSV is encoded again with commas and a header line.
 pub fn decoded_sources(sequence: &Sequence) -> Vec<Edit> {
-    // A *scenario* is a handwritten case. It keeps its files as written, because the rule that it tests may be about their exact text or
+    // A handwritten case keeps its files as written, because the rule that it tests may be about their exact text or
     // their format options.
-    if sequence.is_scenario {
+    if sequence.is_handwritten {
         return Vec::new();
     }
     let mut edits = Vec::new();

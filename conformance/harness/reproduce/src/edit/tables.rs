@@ -69,7 +69,7 @@ pub fn without_indexes(sequence: &Sequence) -> Vec<Edit> {
 /// definitions.
 pub fn simpler_definitions(sequence: &Sequence) -> Vec<Edit> {
     // A case that was written by hand keeps its definitions, because the rule that it tests may depend on them.
-    if sequence.is_scenario {
+    if sequence.is_handwritten {
         return Vec::new();
     }
     let mut edits: Vec<Edit> = vec![Box::new(make_all_on_demand)];

@@ -1,6 +1,6 @@
 //! Tests of the shrinking passes. Each builds a sequence from a few steps in the JSON of a case file, applies the edits of one pass, and
-//! compares the resulting steps. The last step is called the *check*, because in a real case it is the one that fails. No service or model
-//! runs here, so it only stands in for a failing step.
+//! compares the resulting steps. The last step is called the *final check*, because in a real case it is the one that fails. No service or
+//! model runs here, so it only stands in for a failing step.
 
 use lookback_cases::case::load;
 use serde_json::{Value, json};
@@ -56,7 +56,7 @@ fn after_all(pass: fn(&Sequence) -> Vec<Edit>, sequence: &Sequence) -> Value {
 }
 
 /// The result of each edit of a pass, applied alone. An edit that leaves no usable sequence (no *candidate*), for example because it
-/// removes the check, is left out.
+/// removes the final check, is left out.
 fn after_each(pass: fn(&Sequence) -> Vec<Edit>, sequence: &Sequence) -> Vec<Sequence> {
     let edits = pass(sequence);
     Vec::from_iter(edits.chunks(1).filter_map(|it| applied(sequence, it)))
@@ -184,13 +184,13 @@ fn removing_a_step_removes_the_users_of_its_variable() {
 }
 
 #[test]
-fn a_scenario_keeps_the_calls_that_it_is_about() {
+fn a_handwritten_case_keeps_the_calls_that_it_is_about() {
     let read = call("DescribeTable", json!({}));
     let mut sequence = on_table(json!([call("UpdateTable", json!({})), read, scan()]));
-    // The CreateTable, the UpdateTable and the read can be removed. If the sequence is a *scenario*, which is a handwritten case, the
+    // The CreateTable, the UpdateTable and the read can be removed. If the sequence is a handwritten case, the
     // UpdateTable stays.
     assert_eq!(calls::without_non_writes(&sequence).len(), 3);
-    sequence.is_scenario = true;
+    sequence.is_handwritten = true;
     assert_eq!(
         labels(&after_each(calls::without_non_writes, &sequence)[1])[FIRST_OWN],
         "UpdateTable"

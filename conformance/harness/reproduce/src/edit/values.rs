@@ -3,7 +3,7 @@
 //! A *plain* value is one of the eight simplest of its type, such as `a` or `1`. [`simplest_values`] tries to make every value plain. If
 //! the failure goes away without a certain value, [`smaller_values`] then cuts that down, for example from `Ørsted` to `Ørs`.
 //!
-//! A *scenario* is a case that was written by hand. Its short values stay, because its author has chosen them.
+//! A handwritten case keeps its short values, because its author has chosen them.
 
 mod smaller;
 
@@ -21,12 +21,12 @@ use crate::step::{self, Step};
 
 /// The plain strings. The passes leave an attribute alone if it has more distinct values than there are letters here.
 pub const LETTERS: [&str; 8] = ["a", "b", "c", "d", "e", "f", "g", "h"];
-/// In a [scenario](Sequence::is_scenario), `smaller_values` keeps a value whose JSON has at most this length. It is already short enough
-/// to read.
-const SCENARIO_UNCUT_BYTES_MAX: usize = 64;
-/// In a scenario, `simplest_values` replaces a value only if its JSON has at least this length. The author probably chose a shorter one
-/// as a meaningful word.
-const SCENARIO_REPLACED_BYTES_MIN: usize = 20;
+/// In a [handwritten case](Sequence::is_handwritten), `smaller_values` keeps a value whose JSON has at most this length. It is already
+/// short enough to read.
+const HANDWRITTEN_UNCUT_BYTES_MAX: usize = 64;
+/// In a handwritten case, `simplest_values` replaces a value only if its JSON has at least this length. The author probably chose a shorter
+/// one as a meaningful word.
+const HANDWRITTEN_REPLACED_BYTES_MIN: usize = 20;
 /// The fields of a request that give placeholders, such as `:v`, their values. Such a map is treated like an item.
 const PLACEHOLDERS: [&str; 1] = ["ExpressionAttributeValues"];
 
@@ -141,7 +141,7 @@ pub fn simplest_values(sequence: &Sequence) -> Vec<Edit> {
     let mut used = Vec::from_iter(sent.iter().map(|it| it.value.clone()));
     let mut edits = Vec::new();
     for SentValue { value, keeps_type } in sent {
-        if sequence.is_scenario && value.to_string().len() < SCENARIO_REPLACED_BYTES_MIN {
+        if sequence.is_handwritten && value.to_string().len() < HANDWRITTEN_REPLACED_BYTES_MIN {
             continue;
         }
         let candidates = if keeps_type {
@@ -167,7 +167,7 @@ pub fn smaller_values(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for SentValue { value, .. } in &sent {
         let is_short_enough =
-            sequence.is_scenario && value.to_string().len() <= SCENARIO_UNCUT_BYTES_MAX;
+            sequence.is_handwritten && value.to_string().len() <= HANDWRITTEN_UNCUT_BYTES_MAX;
         if is_plain(value) || is_short_enough {
             continue;
         }

@@ -1,6 +1,6 @@
-//! Recomputes what the last step of a sequence (its *check*) expects, after the shrinker has edited the steps before it. For example, once
-//! a PutItem is removed, the final Scan must no longer expect that item. The module `question` puts the step that [`read_of`] returns in
-//! place of the check, and after a run on the reference model passes its result to [`update`].
+//! Recomputes what the last step of a sequence (its *final check*) expects, after the shrinker has edited the steps before it. For example,
+//! once a PutItem is removed, the final Scan must no longer expect that item. The module `question` puts the step that [`read_of`] returns
+//! in place of the final check, and after a run on the reference model passes its result to [`update`].
 //!
 //! A check states its items in one of two ways. A comparison of a table or an export has [lists](step::ItemLists), which are replaced. A call
 //! has a pattern for its response, which is *refilled*: `{"Item": {"$item": old}}` becomes `{"Item": {"$item": new}}`. docs/cases.md
@@ -28,14 +28,14 @@ pub struct Expansion<'t> {
 /// The JSON pointer to the whole of a value.
 const WHOLE: &str = "";
 
-/// Whether the check lists items or records that the model can compute anew.
+/// Whether the final check lists items or records that the model can compute anew.
 fn has_lists(check: &Step) -> bool {
     // A table that is compared with its own Scan needs nothing from the model.
     let is_of_itself = matches!(&check.action, Action::Items(it) if it.is_of_itself());
     check.lists().all().next().is_some() && !is_of_itself
 }
 
-/// Whether the pattern for the check's response is to be refilled: it has items, or a value that the model has to fill in.
+/// Whether the pattern for the final check's response is to be refilled: it has items, or a value that the model has to fill in.
 fn has_pattern_to_refill(check: &Step) -> bool {
     let body = check.expected_body();
     let is_about_items = (check.reads_items() || check.writes_items()) && !body.is_null();
@@ -43,10 +43,10 @@ fn has_pattern_to_refill(check: &Step) -> bool {
     expects_items || has_string(body, FROM_MODEL)
 }
 
-/// A step that reads what the check looks at, and stores the result in the variable `name`. It does not assert the old items, which may be
-/// out of date. If there is nothing to learn from the model, it is the check itself.
+/// A step that reads what the final check looks at, and stores the result in the variable `name`. It does not assert the old items, which
+/// may be out of date. If there is nothing to learn from the model, it is the final check itself.
 ///
-/// [`update`] has to take the result for what was read here. So both ask first whether the check has lists, and then whether it has a
+/// [`update`] has to take the result for what was read here. So both ask first whether the final check has lists, and then whether it has a
 /// pattern to refill.
 pub fn read_of(check: &Step, name: &str) -> Step {
     match &check.action {
@@ -67,14 +67,15 @@ pub fn read_of(check: &Step, name: &str) -> Step {
     }
 }
 
-/// Updates the check to expect `found`, the result of [`read_of`] on the model. Returns false if its pattern no longer fits that result.
+/// Updates the final check to expect `found`, the result of [`read_of`] on the model. Returns false if its pattern no longer fits that
+/// result.
 pub fn update(
     check: &mut Step,
     found: &Value,
     expansions: &[Expansion<'_>],
 ) -> Result<bool, OracleError> {
     if has_lists(check) {
-        // Treating a non-list as an empty list would wrongly make the check expect an empty table.
+        // Treating a non-list as an empty list would wrongly make the final check expect an empty table.
         if !found.is_array() {
             return Err(OracleError(format!(
                 "the model has returned {found} in place of a list of items"
@@ -239,8 +240,8 @@ fn refill_operator(name: &str, argument: &mut Value, found: &Value, order: Order
 enum Elements {
     /// Each is a pattern `{"$item": ...}`. An empty list counts as this kind.
     Items,
-    /// Each is a literal object, which is taken to be a sort key. The check of an index Query lists those to assert the order, because its
-    /// whole items may come in any order where their sort keys are equal.
+    /// Each is a literal object, which is taken to be a sort key. The final check of an index Query lists those to assert the order,
+    /// because its whole items may come in any order where their sort keys are equal.
     SortKeys,
     Other,
 }

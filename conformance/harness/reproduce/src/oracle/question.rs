@@ -21,7 +21,7 @@ use crate::sequence::Sequence;
 use crate::step::{self, Step};
 use crate::tidy;
 
-/// The variable in which the copy leaves what its check has found.
+/// The variable in which the copy leaves what its final check has found.
 const FOUND: &str = "the result";
 /// The variable in which the copy leaves the values of its templates.
 const TEMPLATES: &str = "the templates";
@@ -35,7 +35,7 @@ fn error_of(position: usize) -> String {
 pub fn templates(sequence: &Sequence) -> Vec<String> {
     let mut templates = BTreeSet::new();
     // `FROM_MODEL` is a placeholder in a check of one response field, such as an ARN or a time. That field may have the value of any
-    // variable. If the check is about items, only the variables in which a GetItem has stored what it read can matter.
+    // variable. If the final check is about items, only the variables in which a GetItem has stored what it read can matter.
     let checks_field = sequence.mentions(FROM_MODEL);
     for step in sequence.setup() {
         if checks_field || step.calls(GetItem) {
@@ -51,7 +51,7 @@ pub fn templates(sequence: &Sequence) -> Vec<String> {
         });
     }
     // An uploaded line of text is one string, so the loop above has missed the templates of the single values in it. Take those from the
-    // items that the check expects. This takes only templates that need no step's variable, such as `${repeat:x:3}`.
+    // items that the final check expects. This takes only templates that need no step's variable, such as `${repeat:x:3}`.
     sequence.check().each_string(&mut |text| {
         if text.contains("${") && step::variables(&Value::from(text)).is_empty() {
             templates.insert(text.to_owned());
@@ -97,7 +97,7 @@ fn has_open_outcome(write: &Step) -> bool {
 /// Makes a sequence expect what the model has returned, and removes the writes that have become invalid. `variables` are those with which
 /// the [`recording_copy`] has ended on the model, and `has_failed_job` says whether an import has ended as FAILED there.
 ///
-/// `None` if the pattern of the check no longer fits the model's response, for example because the one item that it expects is gone.
+/// `None` if the pattern of the final check no longer fits the model's response, for example because the one item that it expects is gone.
 pub fn with_recorded_results(
     mut sequence: Sequence,
     templates: &[String],
@@ -121,7 +121,7 @@ pub fn with_recorded_results(
     if !still_fits {
         return Ok(None);
     }
-    // If the model has rejected the check, `found` is the body of the error. DynamoDB spells its message field in both ways.
+    // If the model has rejected the final check, `found` is the body of the error. DynamoDB spells its message field in both ways.
     let message = found.text("message").or(found.text("Message"));
     let rejections = Rejections {
         message_of_check: message.map(str::to_owned),

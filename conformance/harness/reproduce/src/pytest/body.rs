@@ -1,6 +1,6 @@
 //! Writes the body of a generated pytest function for `pytest`: its skip conditions, the names of its resources, and its steps.
 //!
-//! The steps have three parts: the setup, the step that fails (the *check*), and perhaps a [sequel](crate::sequel) of reads which
+//! The steps have three parts: the setup, the step that fails (the *final check*), and perhaps a [sequel](crate::sequel) of reads which
 //! verify that a fix really works.
 
 use std::collections::BTreeSet;
@@ -30,7 +30,7 @@ pub struct TestBody {
     pub words: BTreeSet<String>,
 }
 
-/// The body of the test for a sequence. `finding` says how the check has failed on the service, if it has.
+/// The body of the test for a sequence. `finding` says how the final check has failed on the service, if it has.
 pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> TestBody {
     let mut writer = TestWriter::new(sequence, finding);
     let mut bare_steps = Vec::from_iter(sequence.iter().map(bare_step));
@@ -167,7 +167,7 @@ impl TestWriter<'_> {
         self.write_steps(&sequel);
     }
 
-    /// Writes steps of which the last is the check. The check is written separately, so that it is never folded into a loop.
+    /// Writes steps of which the last is the final check. The final check is written separately, so that it is never folded into a loop.
     fn write_steps_and_check(&mut self, mut steps: Vec<Step>) {
         let Some(mut check) = steps.pop() else {
             return;

@@ -1,7 +1,7 @@
 //! The [`TestWriter`], which accumulates the body of a generated test, and the statements that all kinds of step share. The other modules of
 //! `pytest` add methods to it.
 //!
-//! A test is meant to fail at one step, the *check*, which has the mark `is_check`. The writer knows how that step has failed, and
+//! A test is meant to fail at one step, the *final check*, which has the mark `is_check`. The writer knows how that step has failed, and
 //! writes it so that the failure shows clearly and soon.
 
 use std::collections::BTreeSet;
@@ -23,7 +23,7 @@ const BODY_LEVEL: usize = 1;
 
 pub struct TestWriter<'s> {
     pub sequence: &'s Sequence,
-    /// What the check has found. `None` for the test of a whole case.
+    /// What the final check has found. `None` for the test of a whole case.
     finding: Option<&'s Finding>,
     /// The Python names of the case's variables.
     pub names: PythonNames,
@@ -101,7 +101,7 @@ impl<'s> TestWriter<'s> {
     }
 
     /// If the failure is a table or job that stays in progress forever, selects the helper code that stops waiting for it early.
-    /// Otherwise the check and the clean-up would each wait until their full timeout.
+    /// Otherwise the final check and the clean-up would each wait until their full timeout.
     ///
     /// This has nothing to do with the mark `timing.is_stuck`, which is about the latest restorable time.
     pub fn give_up_early_if_stuck(&mut self, step: &Step) {
@@ -137,7 +137,7 @@ impl<'s> TestWriter<'s> {
             write(self);
             return;
         };
-        // The helper `patience` cuts a timeout to `PATIENCE_S` unless the test runs with full waits. Only the check is expected to time
+        // The helper `patience` cuts a timeout to `PATIENCE_S` unless the test runs with full waits. Only the final check is expected to time
         // out, so only it needs that.
         if step.marks.is_check && within_s > PATIENCE_S {
             self.line(&format!("for attempt in attempts(patience({within_s})):"));

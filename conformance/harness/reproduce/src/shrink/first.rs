@@ -4,7 +4,7 @@
 //! The search has three nested loops, and ends at the first success:
 //!
 //! 1. It assumes that the failure is reliable, and then that it is flaky.
-//! 2. It tries each [`FinalCheck`]: a step that may show the failure (the *check*), and its position.
+//! 2. It tries each [`FinalCheck`]: a step that may show the failure (the *final check*), and its position.
 //! 3. It tries each *guess*: a part of the steps before that check which may be enough, the smallest first.
 //!
 //! For example, a restored table lacks one of 200 items. The ending is the Scan of that table. The first guess writes only the missing
@@ -292,15 +292,15 @@ impl<S: Service> Shrinker<'_, S> {
         Err(why)
     }
 
-    /// If the sequence may be about an error, what the model rejects in it: the message with which its check fails, and whether an import
-    /// fails. A guess must get the same message and no newly failed import, or it would test another error than the case did. `None` for
-    /// any other sequence, or if the model cannot run it.
+    /// If the sequence may be about an error, what the model rejects in it: the message with which its final check fails, and whether an
+    /// import fails. A guess must get the same message and no newly failed import, or it would test another error than the case did. `None`
+    /// for any other sequence, or if the model cannot run it.
     async fn intended_rejections(&self, sequence: &Sequence) -> Option<Rejections> {
         // A case that expects an import or an export to fail has the status `FAILED` somewhere in its steps.
         let expects_failed_job = sequence.mentions("FAILED");
-        // A scenario is a case written by hand for one rule of DynamoDB, and that rule may be about an error.
+        // A handwritten case tests one rule of DynamoDB, and that rule may be about an error.
         let may_test_error =
-            sequence.check().wants_error() || sequence.is_scenario || expects_failed_job;
+            sequence.check().wants_error() || sequence.is_handwritten || expects_failed_job;
         if !may_test_error {
             return None;
         }
@@ -318,8 +318,9 @@ impl<S: Service> Shrinker<'_, S> {
         }
     }
 
-    /// Lets the model fill in what a guess expects, and runs it on the service. If the service also gets steps before the check wrong, the
-    /// guess runs again without them, so that the test shows only one defect. Returns the last form that has shown the `wanted` failure.
+    /// Lets the model fill in what a guess expects, and runs it on the service. If the service also gets steps before the final check
+    /// wrong, the guess runs again without them, so that the test shows only one defect. Returns the last form that has shown the `wanted`
+    /// failure.
     async fn run_guess(
         &self,
         guess: Sequence,

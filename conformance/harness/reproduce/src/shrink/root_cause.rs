@@ -1,4 +1,4 @@
-//! Finds the root cause of a failure: an earlier wrong step, of which the failing last step (the *check*) saw only a consequence.
+//! Finds the root cause of a failure: an earlier wrong step, of which the failing last step (the *final check*) saw only a consequence.
 //! `Shrinker::shrink` then shrinks that earlier failure instead.
 //!
 //! For example, a table is restored, the restored table is exported, and the export lacks an item. If a Scan shows that the restored table
@@ -42,7 +42,7 @@ fn checks_of_copies(sequence: &Sequence) -> Vec<Sequence> {
 
 impl<S: Service> Shrinker<'_, S> {
     /// Looks for an earlier failure within `best`, the smallest failing case so far, and returns a case that ends with it. That is the
-    /// first step before the check which the service already gets wrong, or else a new Scan of the first wrong copy.
+    /// first step before the final check which the service already gets wrong, or else a new Scan of the first wrong copy.
     ///
     /// If there is such a case, the shrinker is set up for it: `variants` and `runs_per_candidate` are now those of the new case, and
     /// `other_defects` is empty.
@@ -58,7 +58,7 @@ impl<S: Service> Shrinker<'_, S> {
         let unshrunk = literal::of_program(
             &program,
             first::last_needed_step(&failure),
-            sequence.is_scenario,
+            sequence.is_handwritten,
         )?;
 
         // `first_failing` looks for a sequence that passes on the model and shows `failure` on the service. It overwrites these two fields,

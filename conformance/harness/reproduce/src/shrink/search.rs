@@ -12,8 +12,8 @@
 //! | 1 | 2 | passes |
 //! | 1 | 1 | fails, and only write 2 is left |
 //!
-//! The last step of a case, the one that fails, is its *check*. After each edit, the [`oracle`] runs the case on the reference model to
-//! compute what the check has to expect now.
+//! The last step of a case, the one that fails, is its *final check*. After each edit, the [`oracle`] runs the case on the reference model to
+//! compute what the final check has to expect now.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -82,15 +82,15 @@ impl<S: Service> Shrinker<'_, S> {
     }
 
     /// Whether shrinking may stop tracking the [subject](crate::subject::TrackedItem), the item that has to stay wrong. While it is tracked,
-    /// a correct item, the *control*, is kept beside it, so that "loses one item" does not turn into "loses everything". Once no edit
-    /// helps any more, forgetting the subject lets shrinking remove the control too.
+    /// a correct item, the *companion*, is kept beside it, so that "loses one item" does not turn into "loses everything". Once no edit
+    /// helps any more, forgetting the subject lets shrinking remove the companion too.
     fn may_forget_subject(&self, best: &Failing) -> bool {
         // If an edit has made another item wrong, shrinking could drift to that second defect.
         let has_other_wrong_item = self
             .other_defects
             .iter()
             .any(|it| it.failure.key().is_some());
-        // A filtered export keeps its control. Without it, a filter that selects nothing would pass the test.
+        // A filtered export keeps its companion. Without it, a filter that selects nothing would pass the test.
         best.sequence.subject.is_some() && !has_other_wrong_item && !best.sequence.has_filter()
     }
 
@@ -223,7 +223,7 @@ impl<S: Service> Shrinker<'_, S> {
             sequence,
             rejections,
         } = completed;
-        // The case would test something else if the model now gave the check another error, or if a job that succeeded now failed.
+        // The case would test something else if the model now gave the final check another error, or if a job that succeeded now failed.
         if !rejections.are_no_worse_than(&best.rejections) {
             return CandidateOutcome::Rejected;
         }
@@ -234,7 +234,7 @@ impl<S: Service> Shrinker<'_, S> {
         let seen = self
             .run_until_failing(&sequence, &best.failure, Likeness::Same)
             .await;
-        // `earlier` are the failures before the check. A generated test would stop at the first of them, so an edit must not add any.
+        // `earlier` are the failures before the final check. A generated test would stop at the first of them, so an edit must not add any.
         if seen.earlier.len() > best.earlier.len() {
             return CandidateOutcome::Rejected;
         }
@@ -281,8 +281,8 @@ fn is_other_defect(failure: &Failure, edited: &Sequence, best: &Failing) -> bool
         // Before the edit, only the subject was wrong. If another item is wrong now, that is a second defect.
         return subject_before.is_alone_in(&best.failure) && !subject.has_key(wrong_key);
     }
-    // A scenario is a case that was written by hand to test one rule. Once edited, it may no longer do so, and other errors mean nothing.
-    if edited.is_scenario {
+    // A handwritten case tests one rule. Once edited, it may no longer do so, and other errors mean nothing.
+    if edited.is_handwritten {
         return false;
     }
     failure.finding().got.is_error() && !failure.is_like(&best.failure)

@@ -1,5 +1,5 @@
 //! Runs an edited case on the service for the [`Shrinker`], and sorts the failures of that run by whether they are the *wanted* one: the
-//! failure that shrinking has to preserve. That is always a failure of the last step, the *check*.
+//! failure that shrinking has to preserve. That is always a failure of the last step, the *final check*.
 //!
 //! To save time, most runs have shortened waits and timeouts. The final result is confirmed with full ones.
 
@@ -17,8 +17,8 @@ use crate::symptom::Failure;
 
 /// The length of a shortened wait on a real clock. It is over a second, so that timestamps before and after it still differ.
 const SHORT_WAIT_S: f64 = 1.5;
-/// The shortened polling timeout of a check if the service's clock can be advanced. A wait before the check then lets the full timeout pass
-/// on the service, in no real time.
+/// The shortened polling timeout of a check if the service's clock can be advanced. A wait before the final check then lets the full
+/// timeout pass on the service, in no real time.
 const SHORT_VIRTUAL_TIMEOUT_S: f64 = 0.1;
 /// The shortened polling timeout of a check on a real clock.
 const SHORT_REAL_TIMEOUT_S: f64 = 1.0;
@@ -63,11 +63,11 @@ impl Likeness {
 /// What a run has got wrong.
 #[derive(Default)]
 pub(super) struct RunFailures {
-    /// The failure of the check that matches the wanted failure.
+    /// The failure of the final check that matches the wanted failure.
     pub matching: Option<Failure>,
-    /// The failures of the check, if none matches the wanted failure.
+    /// The failures of the final check, if none matches the wanted failure.
     pub unmatched: Vec<Failure>,
-    /// The first failure of each step before the check.
+    /// The first failure of each step before the final check.
     pub earlier: Vec<Failure>,
 }
 
@@ -126,8 +126,8 @@ fn rereads_until_timeout(check: &Step) -> bool {
     is_repeated && reads_items_or_listing
 }
 
-/// The steps of a sequence, shortened for a movable clock. Waits take no real time there, so only the timeout of the check is cut, and a
-/// new wait before the check lets the same time pass at once.
+/// The steps of a sequence, shortened for a movable clock. Waits take no real time there, so only the timeout of the final check is cut,
+/// and a new wait before the final check lets the same time pass at once.
 fn shortened_for_movable_clock(sequence: &Sequence) -> Vec<Step> {
     let mut steps = sequence.setup().to_vec();
     let mut check = sequence.check().clone();
@@ -140,7 +140,7 @@ fn shortened_for_movable_clock(sequence: &Sequence) -> Vec<Step> {
     steps
 }
 
-/// The steps of a sequence, shortened for a real clock: the timeout of the check is cut, and so are the waits before it. Most of those
+/// The steps of a sequence, shortened for a real clock: the timeout of the final check is cut, and so are the waits before it. Most of those
 /// allow for DynamoDB's tolerances, such as the minute around a backup, which few emulators need.
 fn shortened_for_real_clock(sequence: &Sequence) -> Vec<Step> {
     let mut steps = sequence.setup().to_vec();
@@ -158,7 +158,8 @@ fn shortened_for_real_clock(sequence: &Sequence) -> Vec<Step> {
 }
 
 impl<S: Service> Shrinker<'_, S> {
-    /// Runs a sequence up to `runs_per_candidate` times, until its check shows the `wanted` failure. Returns the result of the last run.
+    /// Runs a sequence up to `runs_per_candidate` times, until its final check shows the `wanted` failure. Returns the result of the last
+    /// run.
     pub(super) async fn run_until_failing(
         &self,
         sequence: &Sequence,
@@ -178,7 +179,7 @@ impl<S: Service> Shrinker<'_, S> {
         last
     }
 
-    /// Whether the check of a sequence shows the same failure as `wanted`, and not only a similar one.
+    /// Whether the final check of a sequence shows the same failure as `wanted`, and not only a similar one.
     pub(super) async fn fails_with(&self, sequence: &Sequence, wanted: &Failure) -> bool {
         let seen = self
             .run_until_failing(sequence, wanted, Likeness::Same)

@@ -38,7 +38,7 @@ pub struct Marks {
     pub guards: Vec<Guard>,
 }
 
-/// The check of a response field that the runner found to differ from the reference model's.
+/// The final check of a response field that the runner found to differ from the reference model's.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FieldCheck {
     /// The title of the failure, which names the operation or the file, and the field.

@@ -175,7 +175,7 @@ impl Reproduction {
         Some(title)
     }
 
-    /// The words ` of an index` if the check reads one, or else none.
+    /// The words ` of an index` if the final check reads one, or else none.
     fn index_suffix(&self) -> &'static str {
         if self.check().reads_index() {
             " of an index"

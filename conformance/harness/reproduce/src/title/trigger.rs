@@ -1,5 +1,5 @@
 //! Names the *trigger* of a failure: what it needs, such as "after a kill" or "with HeaderList". `Reproduction::title` appends it to the
-//! *symptom*, the part of the title that says what is wrong. The *check* is the failing last step of the case, the *setup* is all steps
+//! *symptom*, the part of the title that says what is wrong. The *final check* is the failing last step of the case, the *setup* is all steps
 //! before it, and a *fault* is an injected failure, such as a kill or a lost response.
 //!
 //! In a [minimal](Reproduction::is_minimal) case, shrinking has removed all that the failure can do without, so every unusual feature
@@ -171,7 +171,7 @@ impl Reproduction {
         let recovered_position = setup
             .iter()
             .rposition(|it| it.stores_time() || it.calls(CreateBackup))?;
-        // The check reads the recovered copy, so a write to any other table is one to the source.
+        // The final check reads the recovered copy, so a write to any other table is one to the source.
         let checked_tables = step::tables(check);
         let writes_source =
             |step: &&Step| step.writes_items() && step::tables(*step).is_disjoint(&checked_tables);

@@ -120,8 +120,8 @@ impl Reproduction {
     /// Its only unusual value as a phrase, such as `with a quote in a key`. `None` if it has none, or several.
     pub(super) fn unusual_value(&self) -> Option<String> {
         let sequence = &self.sequence;
-        // A scenario is a hand-written case. Its values are just its author's choice, so they say nothing about the failure.
-        if sequence.is_scenario {
+        // The values of a handwritten case are just its author's choice, so they say nothing about the failure.
+        if sequence.is_handwritten {
             return None;
         }
         let mut unusual = Vec::from_iter(edit::sent_attributes(sequence));
