@@ -255,7 +255,7 @@ fn named_trials(mutants: &[Mutant]) -> impl Iterator<Item = Trial> + use<> {
 fn limiter_trials() -> Vec<Trial> {
     use Algorithm::{Bucket, FixedWindow, Lockout, SlidingWindow, Spacing};
     let mut services = Vec::new();
-    for algorithm in [Bucket, SlidingWindow, FixedWindow, Spacing] {
+    for algorithm in [Bucket, SlidingWindow, FixedWindow] {
         let lawful = Limited::new(algorithm, &DOCUMENTED);
         let kept = "kept: enforces the limits".to_owned();
         services.push((format!("{algorithm:?}"), lawful.clone(), kept.clone()));
@@ -263,11 +263,8 @@ fn limiter_trials() -> Vec<Trial> {
         for (operation, rate) in DOCUMENTED {
             let low = Limited::new(algorithm, &[(operation, rate * 0.6)]);
             let broken = format!("broken: {operation} is throttled below {rate} calls a second");
-            // Calls that are too slow for a limit without any burst cannot be sent at the same time either.
-            if !matches!(algorithm, Spacing) {
-                let name = format!("{algorithm:?}-slow-{operation}");
-                services.push((name, low.clone().slow(), broken.clone()));
-            }
+            let name = format!("{algorithm:?}-slow-{operation}");
+            services.push((name, low.clone().slow(), broken.clone()));
             services.push((format!("{algorithm:?}-low-{operation}"), low, broken));
         }
     }
@@ -283,6 +280,11 @@ fn limiter_trials() -> Vec<Trial> {
             "one-for-two".to_owned(),
             Limited::new(Bucket, &[("DescribeBackup ListBackups", 10.0)]),
             shared("DescribeBackup"),
+        ),
+        (
+            "no-burst".to_owned(),
+            Limited::new(Spacing, &DOCUMENTED),
+            "broken: CreateBackup is throttled below 50 calls a second".to_owned(),
         ),
         (
             "lockout".to_owned(),

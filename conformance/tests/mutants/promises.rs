@@ -10,15 +10,18 @@ use crate::mutant::Layer;
 use crate::prelude::*;
 use crate::{format_verdicts, runner, trial};
 
-/// The strictest limiter that keeps the documented rate allows no burst at all, and counts rejected calls too.
+/// The strictest limiter that keeps the documented rate is a sliding window that counts rejected calls too.
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let strict = Layer::Model(Arc::new(|model, call| {
         if !call.is("ListBackups") {
             return model.forward(&call);
         }
-        let previous_s = model.recall("previous").as_f64().unwrap_or_default();
-        model.remember("previous", model.now_s());
-        match model.now_s() - previous_s < 0.2 {
+        let (now_s, mut times) = (model.now_s(), model.recall("times").list(""));
+        times.retain(|it| it.as_f64() >= Some(now_s - 1.0));
+        times.push(now_s.into());
+        let is_above_limit = times.len() > 5;
+        model.remember("times", times);
+        match is_above_limit {
             true => Reply::error("ThrottlingException", "Rate exceeded"),
             false => model.forward(&call),
         }

@@ -30,7 +30,7 @@ pub enum Algorithm {
     Bucket,
     SlidingWindow,
     FixedWindow,
-    /// It allows no burst at all.
+    /// It allows no burst at all, and so refuses calls within the limit.
     Spacing,
     /// A bucket that rejects everything for ten minutes once it has been empty.
     Lockout,

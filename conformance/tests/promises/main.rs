@@ -23,7 +23,7 @@ mod model;
 mod profile;
 
 use lookback_allocator as _;
-use lookback_check::report::promises::{Answer, doubt_rates};
+use lookback_check::report::promises::{Answer, add_throttles};
 use lookback_check::report::{Outcome, terminal};
 use lookback_mutants::{mutant, prelude, promises as defects};
 
@@ -80,6 +80,19 @@ fn the_row_of_the_rates_says_what_it_saw() {
 }
 
 #[test]
+fn a_service_that_refuses_the_second_of_two_calls_in_a_row_breaks_the_rates() {
+    for (operation, rate) in DOCUMENTED {
+        let service = Limited::new(Algorithm::Spacing, &[(operation, rate)]);
+        let cell = cell(&row(&service, RATES, Clock::Real));
+        let reason = format!("{operation} is throttled below {rate} calls a second");
+        assert!(
+            cell.starts_with("broken") && cell.ends_with(&reason),
+            "{cell}"
+        );
+    }
+}
+
+#[test]
 fn throttles_of_a_service_that_others_may_use_neither_break_nor_keep_the_rates() {
     let service = || {
         let mut target = Limited::new(Algorithm::Bucket, &[("CreateBackup", 25.0)]).start();
@@ -89,9 +102,8 @@ fn throttles_of_a_service_that_others_may_use_neither_break_nor_keep_the_rates()
     };
     let options = options();
     let runs = run_with(&service, &sample([RATES]), Clock::Real, &options);
-    assert!(options.shared.has_excused_throttle());
     let mut rows = rows(&runs);
-    doubt_rates(&mut rows);
+    add_throttles(&mut rows, &options.throttles());
     assert_eq!(rows[RATES].answer, Answer::NotJudged);
 }
 

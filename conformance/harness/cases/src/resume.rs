@@ -9,6 +9,7 @@
 //! - a resumed case stays *waiting*, and can be resumed again, until it sends a mutating request;
 //! - a case that was *begun* when the program ended is cleaned up and restarted with new resource names;
 //! - a verdict is saved before clean-up begins;
+//! - a wrong response and a throttle are saved when they are [`seen`], and no later result removes them;
 //! - the file carries each case, which waits and is reported as it began, whatever becomes of the catalogue.
 //!
 //! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions. [`invocation`] has the
@@ -23,6 +24,7 @@ pub mod error;
 pub mod file;
 pub mod invocation;
 pub mod keeper;
+mod seen;
 pub mod state;
 
 pub(crate) use created::CreatedResources;

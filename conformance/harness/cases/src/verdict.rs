@@ -2,6 +2,7 @@
 
 pub mod coverage;
 pub mod reason;
+mod throttles;
 pub mod trail;
 
 use schemars::JsonSchema;
@@ -11,6 +12,7 @@ use crate::finding::{Blamed, Finding, Findings, Kind, Tier};
 use crate::words;
 pub use reason::NOT_SHOWN;
 use reason::ReasonKind;
+pub use throttles::Throttles;
 pub use trail::Trail;
 
 /// The verdict of a case. A case that passes or fails counts as *attempted*.

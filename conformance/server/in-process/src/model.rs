@@ -137,6 +137,7 @@ impl Model {
             headers: Vec::new(),
             body: answer.body,
             latency: started.elapsed(),
+            is_within_rate: false,
         }
     }
 }

@@ -14,6 +14,7 @@ use crate::clock::{self, MovableClock};
 use crate::credentials::{CredentialCache, Credentials};
 use crate::http::HttpClient;
 use crate::partition::regional_url;
+use crate::recent_calls::RecentCalls;
 use crate::s3::{Buckets, S3Client};
 use crate::sign::Signer;
 use crate::wire::SignedRequest;
@@ -30,6 +31,7 @@ pub struct Endpoint {
     http: HttpClient,
     clock: Option<MovableClock>,
     buckets: Option<S3Client>,
+    recent_calls: RecentCalls,
 }
 
 impl Endpoint {
@@ -86,6 +88,7 @@ impl Endpoint {
             url: Some(url),
             credentials: None,
             clock,
+            recent_calls: RecentCalls::new(),
         })
     }
 
@@ -113,6 +116,7 @@ impl Endpoint {
             credentials: Some(credentials),
             clock: None,
             buckets,
+            recent_calls: RecentCalls::new(),
         }
     }
 
@@ -195,6 +199,7 @@ impl Endpoint {
             headers.push((clock::AT_ONCE.to_owned(), "true".to_owned()));
         }
         let (started, body) = (Instant::now(), Some(request.body.clone()));
+        let call = self.recent_calls.begin(&request.operation);
         let answer = (self
             .http
             .request_or_cut(&method, &url, headers, body, request.cut))
@@ -204,6 +209,7 @@ impl Endpoint {
             headers: answer.headers,
             body: answer.body,
             latency: started.elapsed(),
+            is_within_rate: call.is_some_and(|it| it.end(self.clock.is_some())),
         };
         Ok(match rest {
             Some(_) => aws_backup::from_response(raw),
@@ -224,12 +230,13 @@ impl Target for Endpoint {
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
         Box::pin(async move {
             match &self.clock {
-                Some(clock) => clock.advance(time.as_secs_f64()).await.map(drop),
-                None => {
-                    tokio::time::sleep(time).await;
-                    Ok(())
+                Some(clock) => {
+                    clock.advance(time.as_secs_f64()).await?;
+                    self.recent_calls.note_moved(time);
                 }
+                None => tokio::time::sleep(time).await,
             }
+            Ok(())
         })
     }
 

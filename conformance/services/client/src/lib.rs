@@ -33,6 +33,7 @@ pub mod pagination;
 pub mod partition;
 pub mod prices;
 mod rate_limited;
+mod recent_calls;
 mod redirect;
 pub mod retry;
 pub mod s3;

@@ -210,6 +210,8 @@ pub struct RawAnswer {
     pub body: Vec<u8>,
     /// The time from sending the request to the end of the response body.
     pub latency: Duration,
+    /// Whether the times of all calls to this service prove that this one was within the documented rate of its operation.
+    pub is_within_rate: bool,
 }
 
 /// Why a request got no usable response. A test case never counts this as behaviour of the service.

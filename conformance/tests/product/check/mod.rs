@@ -13,4 +13,5 @@ pub mod resume;
 mod shown_responses;
 #[cfg(target_os = "linux")]
 mod smoke;
+mod throttles;
 pub mod tiers;

@@ -237,6 +237,35 @@ async fn mismatches_before_and_after_a_suspension_are_both_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_lost_backup_counts_after_its_case_has_started_again() {
+    let id = "survival/forty-days-later";
+    let case = r#"{"title": "t", "clauses": ["SURVIVAL-001"], "tables": {"t": {}}, "steps": [
+        {"call": "CreateBackup", "in": {"TableName": "${t}", "BackupName": "${unique:nightly}"}},
+        {"call": "ListBackups", "in": {"TableName": "${t}"}, "expect": {"body": {"BackupSummaries": {"$length": 1}}}},
+        {"wait_s": 86400},
+        {"call": "PutItem", "in": {"TableName": "${t}", "Item": {"pk": {"S": "a"}}}}]}"#;
+    let (service, run) = (Service::start().await, Run::new("forgets", &[id]));
+    std::fs::write(run.corpus().join(format!("cases/{id}.json")), case).unwrap();
+    service.hide_backups(true);
+    let first = run.invoke(&service);
+    service.hide_backups(false);
+    service
+        .advance_to(run.first_due_s().expect(&first.text) + 3600.0)
+        .await;
+    // The case is resumed too late, and starts again.
+    run.invoke(&service);
+    assert_eq!(run.state()["cases"][id]["stage"], "open");
+    run.invoke(&service);
+    let last = run_to_completion(&run, &service).await;
+    assert_eq!(
+        (last.status, &*last.verdicts()[id]),
+        (1, "fail"),
+        "{}",
+        last.text
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn sweep_keeps_the_resources_of_suspended_cases() {
     let service = Service::start().await;
     let run = Run::new("sweep", &["survival/forty-days-later"]);
@@ -288,7 +317,7 @@ async fn sweep_keeps_the_resources_of_suspended_cases() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_case_that_lost_its_table_restarts() {
+async fn a_case_that_lost_its_table_fails_although_it_passes_the_next_time() {
     let service = Service::start().await;
     let run = Run::new(
         "lost",
@@ -305,16 +334,17 @@ async fn a_case_that_lost_its_table_restarts() {
     service.advance_to(run.first_due_s().unwrap() - 8.0).await;
     let invocation = run.invoke(&service);
     assert!(
-        invocation.text.contains(" is gone; the case starts again"),
+        invocation.text.contains(" is gone; the case fails"),
         "{}",
         invocation.text
     );
     let last = run_to_completion(&run, &service).await;
-    assert!(
-        last.verdicts().values().all(|verdict| verdict == "pass"),
-        "{}",
-        last.text
-    );
+    assert_eq!(invocation.status, 1, "{}", invocation.text);
+    for invocation in [last, run.invoke(&service)] {
+        let verdicts = Vec::from_iter(invocation.verdicts().into_values());
+        assert_eq!(verdicts, ["fail", "pass"], "{}", invocation.text);
+        assert_eq!(invocation.status, 1, "{}", invocation.text);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -169,7 +169,8 @@ pub struct CheckArgs {
     /// A case may be resumed late by 30 s or 1 % of its wait, whichever is longer. After that a pass still counts, but a failing case is
     /// indeterminate and starts again. Once everything is judged, the command only repeats the report.
     ///
-    /// FILE survives a crash, after which the case that was running starts again. Only one process can use it at a time. It is
+    /// FILE survives a crash, after which the case that was running starts again. What it had found still counts, and a table
+    /// that is gone fails its case. Only one process can use it at a time. It is
     /// rejected and left as it is if it is damaged, belongs to another service, region or account, or has a case that has
     /// changed.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["in_process", "clock_url"], help_heading = CASES)]

@@ -198,7 +198,7 @@ impl<'a> Check<'a> {
 
     /// Reports a run of `--resume` whose cases all have their verdicts. The service is not contacted: it may no longer exist.
     fn report_if_complete(&mut self) -> Result<Option<u8>, CommandError> {
-        let Some(store) = &self.resume_store else {
+        let Some(store) = &self.resume_store.clone() else {
             return Ok(None);
         };
         let Some(notice) = invocation::completion_notice(store, &self.cases) else {
@@ -207,10 +207,12 @@ impl<'a> Check<'a> {
         print(&notice);
         let runs = invocation::with_earlier_results(store, Vec::new());
         let update_message = self.update_expectations(&runs, &Options::new());
-        let report = self.report_of(&runs, None, 0.0);
-        let evidence = self
+        let mut report = self.report_of(&runs, None, 0.0);
+        promises::add_throttles(&mut report.promises, &store.state().throttles);
+        let mut evidence = self
             .args
             .evidence(self.selection, self.corpus, &report, &runs);
+        evidence.add_found(store.state().found);
         let outcome = self.output.outcome(&report, evidence);
         self.output.print(&report, &outcome, self.corpus);
         print(update_message.as_deref().unwrap_or_default());
@@ -393,9 +395,7 @@ impl<'a> Check<'a> {
             cases.for_each(|it| it.standing = Standing::Expected);
         });
         let throttles_on_aws = setup.aws.as_ref().map_or(0, |it| it.throttles());
-        if throttles_on_aws > 0 || results.options.shared.has_excused_throttle() {
-            promises::doubt_rates(&mut report.promises);
-        }
+        promises::add_throttles(&mut report.promises, &results.options.throttles());
         // Some conformance levels also require a passing soak.
         let mut soak_status = Ok(0);
         if let Some(level) = self.selection.level.filter(|level| level.soak) {
@@ -419,7 +419,11 @@ impl<'a> Check<'a> {
             .args
             .evidence(self.selection, self.corpus, &report, &results.runs);
         let refusals = results.options.shared.lacks().partial_refusals();
-        evidence.add_found(evidence::partial_refusals(refusals, &report));
+        let mut found = evidence::partial_refusals(refusals, &report);
+        if let Some(store) = &self.resume_store {
+            found = store.with_earlier_found(found);
+        }
+        evidence.add_found(found);
         evidence.add_incidents(self.incidents_of(&report, &results.runs));
         let outcome = self
             .output

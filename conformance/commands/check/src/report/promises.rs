@@ -18,6 +18,7 @@ mod formats;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::finding::{Finding, Findings, Verdict};
+use lookback_cases::verdict::Throttles;
 use lookback_cases::verdict::reason::{Absence, Prerequisite, ReasonKind};
 use lookback_cases::words;
 use lookback_client::Need;
@@ -207,16 +208,29 @@ fn run_of<'r>(report: &'r Judged, sampled: &Sampled) -> Option<&'r JudgedCase> {
     report.cases.iter().find(|it| it.id == sampled.case)
 }
 
-/// Takes "kept" from the rate limits, after throttles that other clients of the service may have caused.
-pub fn doubt_rates(rows: &mut [Row]) {
-    for (row, promise) in rows.iter_mut().zip(Promise::all()) {
-        if promise.path.is_none() && row.answer == Answer::Kept {
-            row.answer = Answer::NotJudged;
-            row.reason =
-                Some("calls were throttled, but other clients may share the limits".to_owned());
-            row.left_out.clear();
+/// Adds to the row of the rate limits what the throttles of all cases have shown.
+pub fn add_throttles(rows: &mut [Row], throttles: &Throttles) {
+    let operations = breach::operations(None).iter();
+    let too_early = operations
+        .copied()
+        .find(|it| throttles.below_limit.contains(*it));
+    let mut rows = rows.iter_mut().zip(Promise::all());
+    let Some((row, _)) = rows.find(|(_, promise)| promise.path.is_none()) else {
+        return;
+    };
+    let (answer, reason) = match (row.answer, too_early) {
+        (Answer::Broken, _) => return,
+        (_, Some(operation)) => (Answer::Broken, breach::throttled_too_early(operation)),
+        (Answer::Kept, None) if throttles.may_be_of_others => {
+            let reason = "calls were throttled, but other clients may share the limits";
+            (Answer::NotJudged, reason.to_owned())
         }
-    }
+        _ => return,
+    };
+    row.answer = answer;
+    row.reason = Some(reason);
+    row.case = None;
+    row.left_out.clear();
 }
 
 fn shown(corpus: &Corpus, report: &Judged, promise: &Promise, sampled: &Sampled) -> PromiseSign {

@@ -65,6 +65,7 @@ fn response_of(expectation: &Value, status: u16, body: &Value) -> (StepKind, Vec
         status,
         headers: Vec::new(),
         latency: Default::default(),
+        is_within_rate: false,
         body: body.to_string().into_bytes(),
     });
     let findings = response::findings(

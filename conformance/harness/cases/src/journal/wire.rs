@@ -138,6 +138,7 @@ impl Received {
             headers: self.headers,
             body: self.body.bytes().to_vec(),
             latency: Duration::from_millis(self.latency_ms),
+            is_within_rate: false,
         }
     }
 }

@@ -8,9 +8,10 @@ use lookback_command::{CommandError, counted};
 
 use crate::case::Case;
 use crate::corpus::Corpus;
+use crate::finding::{Blamed, Finding, Findings, Got, StepId, StepKind, Wanted};
 use crate::resume::ResumeStore;
 use crate::resume::file::StateFile;
-use crate::resume::state::{Stage, State};
+use crate::resume::state::{ExistingTable, Stage, State};
 use crate::run::{CaseResult, Options, format_timestamp, is_gone};
 
 /// Reads a state file for `lookback sweep`, which deletes leftover resources. The returned [`StateFile`] holds the lock.
@@ -87,9 +88,12 @@ pub async fn prepare(
         .map_err(write_error)?;
     for (id, table) in lost {
         warn(&format!(
-            "{id}: the table {table} is gone; the case starts again"
+            "{id}: the table {} is gone; the case fails, and starts again to judge the rest",
+            table.arn
         ));
-        store.give_up_waiting(&id).map_err(write_error)?;
+        store
+            .give_up_waiting(&id, &loss_of(&table))
+            .map_err(write_error)?;
     }
     for (id, mut created) in store.leftovers() {
         created.find_backups(target).await;
@@ -105,35 +109,55 @@ pub async fn prepare(
     Ok(())
 }
 
-/// The id of each suspended case that has lost a table, with the ARN of that table.
+/// The id of each suspended case that has lost a table, with that table.
 async fn cases_with_lost_tables(
     store: &ResumeStore,
     target: &dyn Target,
-) -> Result<Vec<(String, String)>, CommandError> {
+) -> Result<Vec<(String, ExistingTable)>, CommandError> {
     let (mut lost, mut cases_with_tables) = (Vec::new(), 0);
     for (id, _, waiting) in store.state().suspended() {
         cases_with_tables += usize::from(!waiting.stands.is_empty());
         for existing in &waiting.stands {
             if is_gone(target, existing).await {
-                lost.push((id.clone(), existing.arn.clone()));
+                lost.push((id.clone(), existing.clone()));
                 break;
             }
         }
     }
     // A single table may have been deleted. If every case has lost one, this is probably another account or service.
     match lost.first() {
-        Some((id, arn)) if lost.len() == cases_with_tables => Err(CommandError(format!(
-            "--resume {}: none of the tables that its {} created still exists, such as {arn} of {id}: this is \
+        Some((id, ExistingTable { arn, .. })) if lost.len() == cases_with_tables => {
+            Err(CommandError(format!(
+                "--resume {}: none of the tables that its {} created still exists, such as {arn} of {id}: this is \
              another account, or the service has lost its state; use the credentials that the run began with, or give another FILE",
-            store.path().display(),
-            counted(cases_with_tables, "waiting case")
-        ))),
+                store.path().display(),
+                counted(cases_with_tables, "waiting case")
+            )))
+        }
         _ => Ok(lost),
     }
 }
 
-/// Adds the verdicts of earlier invocations to those of this one, sorted by id.
-pub fn with_earlier_results(store: &ResumeStore, mut runs: Vec<CaseResult>) -> Vec<CaseResult> {
+/// The failure of a case whose table has gone while it waited.
+fn loss_of(table: &ExistingTable) -> Findings {
+    let step = StepId {
+        position: "steps/any".to_owned(),
+        index: None,
+        label: "items of a waiting table".to_owned(),
+        kind: StepKind::Items { reads_index: false },
+    };
+    let wanted = Wanted::words("the table, which existed when the case began to wait");
+    let got = Got::Words(format!("{} is gone", table.table));
+    Findings(vec![Finding {
+        step,
+        blamed: Blamed::LiveTable,
+        ..Finding::at("", wanted, got)
+    }])
+}
+
+/// Adds the verdicts and the findings of earlier invocations to those of this one, sorted by id.
+pub fn with_earlier_results(store: &ResumeStore, runs: Vec<CaseResult>) -> Vec<CaseResult> {
+    let mut runs = Vec::from_iter(runs.into_iter().map(|it| store.with_kept_findings(it)));
     let current_ids: BTreeSet<String> = runs.iter().map(|run| run.id.clone()).collect();
     let before = store.verdicts();
     runs.extend(

@@ -16,12 +16,11 @@ use super::state::{Entry, Stage, State, TargetIdentity, Waiting, hash};
 use super::{CreatedResources, carried};
 use crate::case::Case;
 use crate::corpus::Corpus;
-use crate::finding::Verdict;
-use crate::stored::CaseRun;
+use crate::finding::{Findings, Verdict};
 use crate::stored::resume::{is_unchanged, migrate};
 use crate::sync::lock;
 use crate::transcript::requests::is_read;
-use crate::verdict::CaseResult;
+use crate::verdict::{CaseResult, Throttles};
 
 /// The state file of `--resume`, shared by the running cases. After a failed update the caller must send no further request.
 #[derive(Debug)]
@@ -89,7 +88,9 @@ impl ResumeStore {
         let (inner, mut notes) = (&mut *lock(&self.inner), Vec::new());
         for (id, entry) in &mut inner.state.cases {
             let today = corpus.cases.iter().find(|it| it.id == *id);
-            let restarts = matches!(entry.stage, Stage::Open | Stage::Begun);
+            // What a case has found belongs to its text.
+            let restarts =
+                matches!(entry.stage, Stage::Open | Stage::Begun) && entry.findings.is_empty();
             if let Some(case) = today.filter(|it| restarts || is_unchanged(it, &entry.hash)) {
                 if entry.case.is_empty() && !restarts {
                     entry.case = carried::pack(case).map_err(|error| self.damaged(id, &error))?;
@@ -215,13 +216,59 @@ impl ResumeStore {
     /// The file cannot be written.
     pub(crate) fn record_verdict(
         &self,
-        run: &CaseRun,
+        run: &CaseResult,
         created: &CreatedResources,
     ) -> Result<(), String> {
         self.update_entry(&run.id, |entry| {
             entry.made = created.clone();
-            entry.stage = Stage::Judged(run.clone());
+            entry.stage = Stage::Judged((&entry.with_kept_findings(run.clone())).into());
+            if let Some(failure) = &run.failure {
+                entry.keep_findings(failure);
+            }
         })
+    }
+
+    /// Saves a failure of a case that goes on.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub(crate) fn record_failure(&self, id: &str, failure: &Findings) -> Result<(), String> {
+        self.update_entry(id, |entry| entry.keep_findings(failure))
+    }
+
+    /// Adds to the final result of a case what it has found before. A failure then replaces the saved verdict, which lacks what
+    /// second runs and probes of the service have added.
+    pub(super) fn with_kept_findings(&self, latest: CaseResult) -> CaseResult {
+        let result = match lock(&self.inner).state.cases.get(&latest.id) {
+            Some(entry) => entry.with_kept_findings(latest),
+            None => latest,
+        };
+        if result.verdict == Verdict::Fail {
+            // The store remembers a write error, and reports it at the end of the run.
+            drop(self.update_entry(&result.id, |entry| entry.keep_failed(&result)));
+        }
+        result
+    }
+
+    /// Saves throttles, and returns them with the earlier ones.
+    pub(crate) fn with_earlier_throttles(&self, new: &Throttles) -> Throttles {
+        let earlier = lock(&self.inner).state.throttles.clone();
+        let mut all = earlier.clone();
+        all.add(new);
+        if all != earlier {
+            // The store remembers a write error, and reports it at the end of the run.
+            drop(self.update(|state| state.throttles.add(new)));
+        }
+        all
+    }
+
+    /// Saves what fails the run although it fails no case, and returns it with that of earlier invocations.
+    pub fn with_earlier_found(&self, found: Vec<String>) -> Vec<String> {
+        let mut all = lock(&self.inner).state.found.clone();
+        all.extend(found);
+        // The store remembers a write error, and reports it at the end of the run.
+        drop(self.update(|state| state.found.clone_from(&all)));
+        all.into_iter().collect()
     }
 
     /// Resets a case without a verdict after its clean-up, so that the next invocation restarts it.
@@ -235,12 +282,15 @@ impl ResumeStore {
         })
     }
 
-    /// Schedules a suspended case for clean-up and restart, because one of its tables no longer exists.
+    /// Saves the `loss` of a table of a suspended case, and schedules the case for clean-up and restart.
     ///
     /// # Errors
     /// The file cannot be written.
-    pub(crate) fn give_up_waiting(&self, id: &str) -> Result<(), String> {
-        self.update_entry(id, |entry| entry.stage = Stage::Begun)
+    pub(crate) fn give_up_waiting(&self, id: &str, loss: &Findings) -> Result<(), String> {
+        self.update_entry(id, |entry| {
+            entry.keep_findings(loss);
+            entry.stage = Stage::Begun;
+        })
     }
 
     /// The resources that finished or interrupted cases have left, by case id.

@@ -1,6 +1,6 @@
 //! The content of the state file of `--resume`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_client::Caller;
 use serde::{Deserialize, Serialize};
@@ -9,8 +9,9 @@ use serde_json::Value;
 use super::CreatedResources;
 use crate::bind::Bindings;
 use crate::case::Case;
+use crate::finding::Finding;
 use crate::stored::CaseRun;
-use crate::verdict::Observed;
+use crate::verdict::{Observed, Throttles};
 
 /// The progress of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -23,6 +24,12 @@ pub struct State {
     pub finished: bool,
     /// The progress of each case, by id.
     pub cases: BTreeMap<String, Entry>,
+    /// The throttles of all invocations.
+    #[serde(default, skip_serializing_if = "Throttles::is_empty")]
+    pub throttles: Throttles,
+    /// What fails the run although it fails no case, in words.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub found: BTreeSet<String>,
 }
 
 /// Identifies the target of a run. Only the same target can resume it.
@@ -83,6 +90,9 @@ pub struct Entry {
     pub made: CreatedResources,
     /// How far the case has got.
     pub stage: Stage,
+    /// What the case has found wrong so far. It stays when the case starts again, or runs a second time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub findings: Vec<Finding>,
 }
 
 /// The progress of a case.

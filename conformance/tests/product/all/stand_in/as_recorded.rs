@@ -175,6 +175,7 @@ impl Hooks for AsRecorded {
                 headers: Vec::new(),
                 body: body.to_string().into_bytes(),
                 latency: Default::default(),
+                is_within_rate: false,
             });
         }
         if call.input != input {

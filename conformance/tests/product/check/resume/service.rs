@@ -25,6 +25,8 @@ struct Shared {
     client_pid: AtomicU32,
     /// Makes every RestoreTableFromBackup fail with BackupNotFoundException.
     loses_backups: AtomicBool,
+    /// Makes ListBackups return nothing.
+    hides_backups: AtomicBool,
 }
 
 impl Shared {
@@ -36,7 +38,7 @@ impl Shared {
     }
 
     /// Counts the request, and kills the client or fails a restore if that was asked for.
-    fn answer(&self, call: Call<'_>) -> Answer {
+    fn answer(&self, mut call: Call<'_>) -> Answer {
         let number = 1 + self.requests.fetch_add(1, Ordering::SeqCst);
         if number == self.kill_at.load(Ordering::SeqCst) {
             kill(self.client_pid());
@@ -44,6 +46,10 @@ impl Shared {
         if call.operation == "RestoreTableFromBackup" && self.loses_backups.load(Ordering::SeqCst) {
             let error = ServiceError::new(ErrorCode::BackupNotFoundException, "Backup not found");
             return Answer::of_error(&error);
+        }
+        if call.operation == "ListBackups" && self.hides_backups.load(Ordering::SeqCst) {
+            call.input["TableName"] = "another".into();
+            return call.forward_input();
         }
         call.forward()
     }
@@ -93,6 +99,12 @@ impl Service {
     /// Makes every later RestoreTableFromBackup fail with BackupNotFoundException.
     pub fn fail_restores(&self) {
         self.shared.loses_backups.store(true, Ordering::SeqCst);
+    }
+
+    pub fn hide_backups(&self, are_hidden: bool) {
+        self.shared
+            .hides_backups
+            .store(are_hidden, Ordering::SeqCst);
     }
 
     /// The number of requests received so far.

@@ -139,6 +139,10 @@ impl Run<'_> {
         );
         let mut so_far = Vec::new();
         let on_result = |result: &CaseResult| {
+            // This target retries throttles itself, so no case has seen them.
+            if aws.throttles() > 0 {
+                self.options.note_throttle_of_others();
+            }
             watch.progress.record_finished_case(result);
             so_far.push(result.clone());
         };

@@ -85,7 +85,7 @@ pub fn is_of_restore_limit(finding: &Finding) -> bool {
 }
 
 /// The operations of a path, or else those that have a rate limit.
-fn operations(path: Option<RecoveryPath>) -> &'static [&'static str] {
+pub fn operations(path: Option<RecoveryPath>) -> &'static [&'static str] {
     match path {
         Some(RecoveryPath::Backup) => &[
             "CreateBackup",
@@ -184,6 +184,10 @@ fn throttle(finding: &Finding) -> String {
     if finding.step.position == StepId::BESIDE_OTHER_OPERATIONS {
         return format!("{operation} shares its limit with other operations");
     }
+    throttled_too_early(operation)
+}
+
+pub fn throttled_too_early(operation: &str) -> String {
     match lookback_client::pace::per_second(operation) {
         Some(rate) => format!("{operation} is throttled below {rate} calls a second"),
         None => format!("{operation} is throttled below its limit"),

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use lookback_client::pace::per_second;
 use lookback_client::{RawAnswer, Request, Unreachable};
 
 use super::cursor::Cursor;
@@ -53,12 +54,20 @@ impl Meanwhile {
         // A restart before the call would break the connection of a write.
         let is_restarted = env.instance.is_some_and(|it| it.is_persistent());
         let is_lacking = |it| env.options.shared.lacks.reason_not_to_send(it).is_some();
-        // Calls at the same time would exceed the rate that a paced run keeps to.
-        let is_paced = env.shared().is_paced(&env.program.id);
-        if is_restarted || is_paced || env.journal.is_replay() || writes.iter().any(is_lacking) {
+        // A paced run keeps to the rate.
+        let exceeds_rate = |write: &Request| {
+            per_second(&write.operation).is_some_and(|rate| writes.len() >= rate as usize)
+        };
+        let is_too_fast = env.shared().is_paced(&env.program.id) && writes.iter().any(exceeds_rate);
+        if is_restarted || is_too_fast || env.journal.is_replay() || writes.iter().any(is_lacking) {
             writes.clear();
         }
         self.planned = writes;
+    }
+
+    /// How many writes go with the next request.
+    pub(super) fn planned_count(&self) -> usize {
+        self.planned.len()
     }
 
     /// Whether the table may already have later writes than that of the current step, so that a reading would mislead.

@@ -112,13 +112,17 @@ impl Session<'_> {
         // DescribeLimits allows one call a minute: the only documented rate limit whose period is longer than the backoff.
         let mut may_wait_a_minute = request.operation == "DescribeLimits";
         let answer = loop {
-            self.calls.pacer.pace(self.env, request).await?;
+            let further_count = self.calls.meanwhile.planned_count();
+            self.calls
+                .pacer
+                .pace(self.env, request, further_count)
+                .await?;
             let answer = match self.calls.fault.take_if(|_| written.is_some()) {
                 Some(fault) => super::faults::deliver(self, fault, request).await?,
                 None => self.send_once(request, written.is_none()).await?,
             };
             if !(answer.is_throttle() && expected(&answer))
-                && let Some(throttle) = self.calls.pacer.note(self.env, request, &answer).await?
+                && let Some(throttle) = self.calls.pacer.note(self.env, request, &answer)
             {
                 // Which call is throttled depends on timing, and known failures must be the same in every run.
                 let step = StepId::of_any_call("steps/*", &request.operation);

@@ -16,6 +16,7 @@ use crate::judge::insight;
 use crate::pattern::difference::shortened;
 use crate::run::Answer;
 use crate::run::schedule::attempt::{AmbiguousWrite, Attempt, AttemptPlan};
+use crate::run::steps::suspend::save_failure;
 use crate::transcript::{State, Transcript};
 use crate::verdict::trail::Subject;
 
@@ -85,6 +86,7 @@ impl<'a> Session<'a> {
     pub fn record_mismatch(&mut self, mut failure: Findings) {
         self.observers.output.show(self.env, &self.at, &mut failure);
         self.observers.output.skip(self.env);
+        save_failure(self, &failure);
         self.note(Fact::Wrong(Weight::Fails, failure));
     }
 

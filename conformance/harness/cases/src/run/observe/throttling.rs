@@ -1,29 +1,34 @@
-//! Decides when a throttle is a defect. Every other throttle is retried, and counted.
+//! Decides when a throttle is a defect. Every throttle is retried, and counted.
 //!
-//! A case that cites the rate of an operation, and is throttled in it, runs a second time: alone, after a pause, and with each
-//! call of that operation *paced*, that is, sent a whole interval after the response to the previous one. However slow the machine
-//! or the network is, the service cannot then have received them faster than documented, so any throttle fails the case.
+//! | a throttle of an operation with a documented rate | in a case that cites this rate | in any other case |
+//! | --- | --- | --- |
+//! | other clients may use the service | the rate is not judged | |
+//! | the times of our calls prove that it was within the rate | the case fails | the promise of the rates is broken |
+//! | our own calls may have exceeded the rate | the case needs a paced run | |
 //!
-//! Other clients could use up the rate, so this applies only in process, on loopback or with a movable clock, and never with
-//! `--aws`. If the first clause says that a job uses no capacity, a throttled read or write, or any
+//! A *paced* run is alone. It sends as many calls in a row as a second allows, and then waits for over a second. However slow the
+//! machine or the network is, the service cannot then have received more than documented, so any throttle fails the case.
+//!
+//! If the first clause says that a job uses no capacity, a throttled read or write, or any
 //! ProvisionedThroughputExceededException, fails the call at once. Such a case has to stay within its table's capacity.
 
 pub(crate) mod load;
+mod moment;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use lookback_client::pace::per_second;
 use lookback_client::{Description, Request};
-use tokio::time::Instant;
 
 use super::env::Env;
 use crate::finding::{Finding, Got, Place, Wanted};
 use crate::journal::Stop;
 use crate::program::Program;
-use crate::run::{Answer, Shared};
+use crate::run::{Answer, Options, Shared};
 use crate::sync::lock;
+use crate::verdict::Throttles;
+use moment::Moment;
 
 /// The operations with a documented rate, and the clauses that state it.
 const RATE_CLAUSES: [(&str, &str); 7] = [
@@ -37,27 +42,57 @@ const RATE_CLAUSES: [(&str, &str); 7] = [
 ];
 /// The clauses by which a job uses none of a table's capacity. The calls of their cases stay within that capacity.
 const CAPACITY_CLAUSES: [&str; 3] = ["BACKUP-CREATE-009", "RESTORE-031", "EXPORT-FULL-011"];
-/// How much longer the interval is than the rate requires, for services with a coarse clock.
-const INTERVAL_FACTOR: f64 = 1.1;
+/// The pause after the calls of a second, in seconds. It is a little longer than that, for services with a coarse clock.
+const PAUSE_S: f64 = 1.1;
 /// The pause before the first paced call, in which the service forgets the calls of earlier cases, in seconds.
 const QUIET_S: f64 = 2.0;
 
-/// The cases that were throttled in an operation whose rate they cite.
+/// The throttles of a run, and the cases that need a paced run because of them.
 #[derive(Debug, Default)]
 pub(crate) struct ThrottledCases {
+    /// The cases whose rate is not judged yet, because our own calls may have exceeded it.
     pub suspects: BTreeSet<String>,
     /// Those whose next run is their second one.
     pub paced: BTreeSet<String>,
-    /// Whether one was throttled on a service that other clients may use too, which says nothing about its rate.
-    has_excused: bool,
+    seen: Throttles,
 }
 
-/// When the last paced call got its response: on this machine, and on the target's clock.
-type PacedAnswer = Option<(Instant, f64)>;
-
-/// Set while the calls of the operation whose rate the case cites are paced.
+/// Judges the throttles of one case, and paces its calls in a paced run.
 #[derive(Default)]
-pub struct Pacer(Option<PacedAnswer>);
+pub struct Pacer {
+    /// Whether this is a paced run, beside which no other case runs.
+    runs_alone: bool,
+    /// How many calls may follow without a pause; `None` if calls that were not counted may have come before.
+    room: Option<usize>,
+    /// Whether a throttle has failed the case. Further ones add nothing to that.
+    has_failed: bool,
+}
+
+impl Options {
+    /// What the throttles so far say about the rate limits, with those of earlier invocations of `--resume`.
+    pub fn throttles(&self) -> Throttles {
+        let seen = lock(&self.shared.throttled_cases).seen.clone();
+        match &self.keeper {
+            Some(store) => store.with_earlier_throttles(&seen),
+            None => seen,
+        }
+    }
+
+    /// Notes a throttle that other clients of the service may have caused.
+    pub fn note_throttle_of_others(&self) {
+        self.note_throttles(&Throttles {
+            may_be_of_others: true,
+            ..Throttles::default()
+        });
+    }
+
+    fn note_throttles(&self, new: &Throttles) {
+        lock(&self.shared.throttled_cases).seen.add(new);
+        if let Some(store) = &self.keeper {
+            store.with_earlier_throttles(new);
+        }
+    }
+}
 
 impl Shared {
     /// The number of throttles that the steps of cases did not expect.
@@ -65,16 +100,12 @@ impl Shared {
         self.throttles.load(Ordering::Relaxed)
     }
 
-    /// Whether a case about a rate has passed only because other clients may have caused its throttles.
-    pub fn has_excused_throttle(&self) -> bool {
-        lock(&self.throttled_cases).has_excused
-    }
-
     /// Whether this is the second run of a throttled case.
     pub(crate) fn is_paced(&self, id: &str) -> bool {
         lock(&self.throttled_cases).paced.contains(id)
     }
 
+    /// Whether a case was throttled, perhaps lawfully, and so needs a paced run.
     pub fn is_throttled(&self, id: &str) -> bool {
         lock(&self.throttled_cases).suspects.contains(id)
     }
@@ -108,80 +139,98 @@ fn is_exclusive(target: &Description) -> bool {
     target.name != "aws" && (target.movable_clock || target.url.as_deref().is_none_or(is_local))
 }
 
+/// The documented calls per second of an operation, if the case is about them.
+fn cited_rate(program: &Program, operation: &str) -> Option<usize> {
+    let is_cited = RATE_CLAUSES.contains(&(operation, program.clause()?));
+    let rate = per_second(operation).filter(|_| is_cited)?;
+    Some(rate as usize)
+}
+
+/// The finding of a throttle below the documented `rate`.
+fn finding(rate: usize, got: String) -> Finding {
+    let wanted = format!("no throttle within the documented {rate} calls a second");
+    Finding::new(Place::Rate, Wanted::Words(wanted), Got::Words(got))
+}
+
 impl Pacer {
     /// Starts to pace calls if this is the second run of a throttled case.
     pub(crate) fn begin(&mut self, env: Env<'_>) {
         let is_paced = env.shared().is_paced(&env.program.id);
-        self.0 = env.journal.flag("is_paced", is_paced).then_some(None);
+        self.runs_alone = env.journal.flag("is_paced", is_paced);
     }
 
-    /// Whether this is the second run of a throttled case, in which no other case runs.
-    fn runs_alone(&self) -> bool {
-        self.0.is_some()
+    pub(crate) fn runs_alone(&self) -> bool {
+        self.runs_alone
     }
 
-    /// The documented calls per second of a request's operation, if the case is about them.
-    fn cited_rate(env: Env<'_>, request: &Request) -> Option<u32> {
-        let is_cited = RATE_CLAUSES.contains(&(request.operation.as_str(), env.program.clause()?));
-        per_second(&request.operation).filter(|_| is_cited)
-    }
-
-    /// Waits until a paced request is due. A service may measure its rate by a movable clock or in real time, so the interval
-    /// passes on both.
-    pub(crate) async fn pace(&self, env: Env<'_>, request: &Request) -> Result<(), Stop> {
-        let (Some(last), Some(rate)) = (self.0, Self::cited_rate(env, request)) else {
+    /// In a paced run, waits until the rate has room for a request and for the `further_count` calls that go with it.
+    pub(crate) async fn pace(
+        &mut self,
+        env: Env<'_>,
+        request: &Request,
+        further_count: usize,
+    ) -> Result<(), Stop> {
+        let is_paced = self.runs_alone && !env.journal.is_replay();
+        let Some(rate) = cited_rate(env.program, &request.operation).filter(|_| is_paced) else {
             return Ok(());
         };
-        let (interval_s, (answered, answered_s)) = match last {
-            Some(last) => (INTERVAL_FACTOR / f64::from(rate), last),
-            None => (QUIET_S, (Instant::now(), env.clock_s().await?)),
+        let room = match self.room {
+            Some(room) if room > further_count => room,
+            too_little => {
+                let pause_s = too_little.map_or(QUIET_S, |_| PAUSE_S);
+                let now = Moment::now(env).await?;
+                now.wait_on_both_clocks(env, pause_s).await?;
+                rate
+            }
         };
-        if !env.journal.is_replay() {
-            tokio::time::sleep_until(answered + Duration::from_secs_f64(interval_s)).await;
-        }
-        let left_s = answered_s + interval_s - env.clock_s().await?;
-        match left_s > 0.0 {
-            true => env.sleep(left_s.min(interval_s)).await,
-            false => Ok(()),
-        }
+        self.room = Some(room - 1);
+        Ok(())
     }
 
-    /// Counts a throttle, and returns a finding if the request was paced. The case goes on either way.
-    pub(crate) async fn note(
+    /// Counts a throttle, and returns a finding if it fails the case. The case goes on either way.
+    pub(crate) fn note(
         &mut self,
         env: Env<'_>,
         request: &Request,
         answer: &Answer,
-    ) -> Result<Option<Finding>, Stop> {
-        let (shared, is_throttled) = (&env.options.shared, is_rate_error(answer));
-        shared
-            .throttles
-            .fetch_add(is_throttled.into(), Ordering::Relaxed);
-        let rate = Self::cited_rate(env, request);
-        let Some(rate) = rate.filter(|_| is_exclusive(env.target.describe())) else {
-            lock(&shared.throttled_cases).has_excused |= is_throttled && rate.is_some();
-            return Ok(None);
-        };
-        match (self.0, is_throttled) {
-            (None, false) => {}
-            (None, true) => {
-                let mut programs = lock(&shared.throttled_cases);
-                programs.suspects.insert(env.program.id.clone());
-            }
-            (Some(_), false) => self.0 = Some(Some((Instant::now(), env.clock_s().await?))),
-            (Some(_), true) => {
-                self.0 = None;
-                let wanted = format!("no throttle below the documented {rate} calls a second");
-                let got = format!(
-                    "{}, although no call was sent within {} ms of the answer to another",
-                    answer.outline(),
-                    1000 / rate
-                );
-                let finding = Finding::new(Place::Rate, Wanted::Words(wanted), Got::Words(got));
-                return Ok(Some(finding));
-            }
+    ) -> Option<Finding> {
+        if !is_rate_error(answer) {
+            return None;
         }
-        Ok(None)
+        env.shared().throttles.fetch_add(1, Ordering::Relaxed);
+        let operation = &request.operation;
+        let is_within_rate = env
+            .journal
+            .flag("is_within_rate", answer.raw.is_within_rate);
+        if is_within_rate && is_exclusive(env.target.describe()) {
+            env.options.note_throttles(&Throttles {
+                below_limit: [operation.clone()].into(),
+                ..Throttles::default()
+            });
+        }
+        let rate = cited_rate(env.program, operation)?;
+        let got = format!("{}, although no second had more calls", answer.outline());
+        self.fails_case(env, is_within_rate)
+            .then(|| finding(rate, got))
+    }
+
+    /// Rules on a throttle in an operation whose rate the case is about. Returns whether it is the first that fails the case.
+    fn fails_case(&mut self, env: Env<'_>, is_within_rate: bool) -> bool {
+        if self.has_failed {
+            return false;
+        }
+        if !is_exclusive(env.target.describe()) {
+            env.options.note_throttle_of_others();
+            return false;
+        }
+        self.has_failed = is_within_rate || self.runs_alone;
+        let suspects = &mut lock(&env.shared().throttled_cases).suspects;
+        if is_within_rate {
+            suspects.remove(&env.program.id);
+        } else {
+            suspects.insert(env.program.id.clone());
+        }
+        self.has_failed
     }
 }
 

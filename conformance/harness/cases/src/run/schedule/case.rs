@@ -60,7 +60,7 @@ pub async fn run_attempt(
     if let Some(why) = unmet_requirement(env.target, program, options) {
         let run = CaseResult::new(&program.id, Verdict::Unsupported, Some(why));
         // The store remembers a write error, and reports it at the end of the run.
-        drop(store.map(|store| store.record_verdict(&(&run).into(), &CreatedResources::default())));
+        drop(store.map(|store| store.record_verdict(&run, &CreatedResources::default())));
         return Ok((run, None));
     }
     let mut session = Session::new(env, number, plan);
@@ -159,12 +159,13 @@ async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseResult) -> Cas
         // Nothing has changed since the case was suspended, so it can be resumed again.
         return run;
     }
+    // If this invocation ends before the paced run, the next one has to run the case again.
+    let needs_paced_run = run.verdict != Verdict::Fail
+        && options.shared.is_throttled(id)
+        && !session.calls.pacer.runs_alone();
     // The store remembers a write error, and reports it at the end of the run.
-    if has_verdict || !(is_interrupted || store.was_continued(id)) {
-        drop(store.record_verdict(
-            &(&run).into(),
-            &CreatedResources::of(&session.resources.created),
-        ));
+    if !needs_paced_run && (has_verdict || !(is_interrupted || store.was_continued(id))) {
+        drop(store.record_verdict(&run, &CreatedResources::of(&session.resources.created)));
     }
     let leftovers = clean_up(session.resources.created, target, options).await;
     let run = CaseResult { leftovers, ..run };

@@ -7,6 +7,7 @@ use lookback_client::ledger::Ledger;
 use lookback_client::{Caller, Request, Target, retry};
 use serde_json::json;
 
+use crate::finding::Findings;
 use crate::journal::mismatches::Mismatches;
 use crate::journal::{Fact, Stop, Suspension};
 use crate::json::Json;
@@ -51,6 +52,21 @@ pub fn save_before_sending(env: Env<'_>, prefix: &str, request: &Request) -> Res
     store
         .record_request(&env.program.id, prefix, request)
         .map_err(Stop::Indeterminate)
+}
+
+/// Saves a failure to the state file at once, so that it counts even if this run of the case never ends.
+pub fn save_failure(session: &Session<'_>, failure: &Findings) {
+    let (env, program) = (session.env, session.env.program);
+    let Some(store) = &env.options.keeper else {
+        return;
+    };
+    // A write that was applied twice, or a late resumption, may explain anything.
+    let is_certain =
+        session.attempt.ambiguous_write.is_none() && env.journal.current().late_s() == 0.0;
+    if is_certain && program.unspecified.is_none() {
+        // The store remembers a write error, and reports it at the end of the run.
+        drop(store.record_failure(&program.id, failure));
+    }
 }
 
 /// Restores the saved state of a suspended case.

@@ -4,33 +4,25 @@
 //! waits until a second has passed since the responses to the slice one second before it. However slow the machine is, the service
 //! then never gets more calls in a second than documented.
 //!
-//! The first run of a case makes one trial, in which a throttle may also be due to other cases. The second run is alone, and has
-//! two trials, of which any throttle is a defect:
-//!
-//! 1. one call at a time, each a whole interval after the previous response. Even a limit without any burst allows that, but a slow
-//!    service gets less than the full rate;
-//! 2. several calls at a time, of the operations that have just accepted half a second's calls at once. Two slices may arrive
-//!    together, which is less than that.
+//! Other cases may add their calls to those of a trial, so [its throttles are judged](super) like those of any step.
 
 use std::collections::VecDeque;
-use std::time::Duration;
 
 use futures::future::join_all;
 use lookback_client::Request;
 use lookback_client::pace::per_second;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tokio::time::Instant;
 
-use super::{QUIET_S, is_exclusive, is_rate_error};
+use super::moment::Moment;
+use super::{QUIET_S, finding, is_rate_error};
 use crate::case::CallStep;
 use crate::case::generated::{BURST, RATES};
-use crate::finding::{Finding, Got, Place, StepId, Wanted};
+use crate::finding::StepId;
 use crate::journal::Stop;
 use crate::json::{Json, body_of};
 use crate::run::Answer;
 use crate::run::observe::session::Session;
-use crate::sync::lock;
 use crate::verdict::reason::STATUS_MISSED;
 
 /// The operations whose rates are judged.
@@ -46,71 +38,81 @@ const LIMITED: [&str; 6] = [
 const BYSTANDER: (&str, usize) = ("GetItem", 10);
 /// A token bucket starts full, so only time shows that it is refilled too slowly. This long a trial shows four fifths of the rate.
 const TRIAL_S: usize = 5;
+const SLICES_PER_SECOND: usize = 5;
 /// How much longer each pause is than the rate requires, for services with a coarse clock.
 const PAUSE_FACTOR: f64 = 1.02;
 /// The calls of a burst, in seconds of the documented rate. They are too many for a bucket if they take at most half that time.
 const BURST_S: usize = 6;
+const BURST_OPERATION: &str = "ListBackups";
 
 /// How long the deletion of the backups waits for those that are still being created, in seconds.
 const CREATING_S_MAX: f64 = 1800.0;
 
-/// How a trial spreads the calls of a second.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Spacing {
-    OneAtATime,
-    SeveralAtATime,
-}
-
-impl Spacing {
-    fn slices_per_second(self) -> usize {
-        match self {
-            Self::OneAtATime => 50,
-            Self::SeveralAtATime => 5,
-        }
-    }
-}
-
-/// An instant on this machine, and on the clock of the service, which may be one that only Lookback moves.
-#[derive(Clone, Copy)]
-struct Moment {
-    real: Instant,
-    service_s: f64,
-}
-
-/// A call within the limits that was rejected for its rate.
-#[derive(Serialize, Deserialize)]
+/// A call that was rejected for its rate.
+#[derive(Clone, Serialize, Deserialize)]
 struct Throttle {
     operation: String,
     response: String,
+    /// Whether no other case can have caused it.
+    #[serde(default)]
+    is_within_rate: bool,
     /// Whether the operation is throttled only beside others.
     is_shared: bool,
+}
+
+impl Throttle {
+    fn of(operation: &str, answer: &Answer) -> Self {
+        Self {
+            operation: operation.to_owned(),
+            response: answer.outline(),
+            // The other rejections may be due to a quota or a load, which other cases share.
+            is_within_rate: answer.raw.is_within_rate && is_rate_error(answer),
+            is_shared: false,
+        }
+    }
 }
 
 /// What the calls of one operation in a trial have got.
 #[derive(Clone, Default)]
 struct Tally {
     sent_count: usize,
-    throttle: Option<String>,
-    server_errors: Vec<String>,
+    throttles: Vec<Throttle>,
+    server_errors: Vec<Throttle>,
 }
 
 impl Tally {
-    fn add(&mut self, answer: &Answer) {
+    fn add(&mut self, operation: &str, answer: &Answer) {
         self.sent_count += 1;
         if is_limit(answer) {
-            self.throttle.get_or_insert_with(|| answer.outline());
+            self.throttles.push(Throttle::of(operation, answer));
         } else if answer.raw.status >= 500 && answer.not_implemented().is_none() {
-            self.server_errors.push(answer.outline());
+            self.server_errors.push(Throttle::of(operation, answer));
         }
     }
 
     /// A few server errors may have any cause, and an operation that always fails says nothing about its rate.
-    fn rejection(self) -> Option<String> {
-        let count = self.server_errors.len();
-        let is_overloaded = count * 4 >= self.sent_count && count < self.sent_count;
-        let server_error = self.server_errors.into_iter().next();
-        self.throttle.or(server_error.filter(|_| is_overloaded))
+    fn rejections(mut self) -> Vec<Throttle> {
+        let error_count = self.server_errors.len();
+        let is_overloaded = error_count * 4 >= self.sent_count && error_count < self.sent_count;
+        if is_overloaded {
+            self.throttles.append(&mut self.server_errors);
+        }
+        self.throttles
     }
+}
+
+/// The first throttle that was certainly within the rate, or else the first.
+fn most_telling(throttles: impl IntoIterator<Item = Throttle>) -> Option<Throttle> {
+    throttles.into_iter().min_by_key(|it| !it.is_within_rate)
+}
+
+/// What a burst has shown.
+#[derive(Default)]
+struct Burst {
+    /// A throttle among its first calls, which the rate allows.
+    early_throttle: Option<Throttle>,
+    /// `None` if the calls were too slow to tell.
+    is_throttled: Option<bool>,
 }
 
 fn is_limit(answer: &Answer) -> bool {
@@ -128,16 +130,19 @@ pub(crate) fn is_load(step: &CallStep) -> bool {
 /// Runs either step. Its calls depend on timing, so a recording has only its result.
 pub(crate) async fn run_load(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
     let input = session.value(&step.input).await?;
+    // The pacer does not count the calls of this step.
+    session.calls.pacer.room = None;
     let mut load = Load {
+        waits_in_real_time: session.calls.pacer.runs_alone,
         session,
         input,
         created_count: 0,
         backups: VecDeque::new(),
-        waits_in_real_time: false,
     };
-    match step.call == RATES {
-        true => load.judge_rates().await,
-        false => load.observe_burst().await,
+    if step.call == RATES {
+        load.judge_rates().await
+    } else {
+        load.observe_burst().await
     }
 }
 
@@ -154,62 +159,48 @@ struct Load<'l, 'a> {
 
 impl Load<'_, '_> {
     async fn judge_rates(&mut self) -> Result<(), Stop> {
-        let env = self.session.env;
-        let is_alone = self.session.calls.pacer.runs_alone();
-        let throttle = match (env.journal.is_replay(), is_alone) {
-            (true, _) => None,
-            (false, true) => self.prove_throttle().await?,
-            (false, false) => self.trial(&LIMITED, Spacing::SeveralAtATime).await?,
-        };
-        self.delete_backups().await?;
-        let Some(throttle) = env.journal.input("throttle", throttle) else {
-            return Ok(());
-        };
-        if !is_alone {
-            let mut cases = lock(&env.shared().throttled_cases);
-            if is_exclusive(env.target.describe()) {
-                cases.suspects.insert(env.program.id.clone());
-            } else {
-                cases.has_excused = true;
-            }
-            return Ok(());
+        let journal = self.session.env.journal;
+        let mut throttle = None;
+        if !journal.is_replay() {
+            throttle = self.trial(&LIMITED).await?;
         }
-        let rate = rate_of(&throttle.operation);
-        let (position, circumstance) = match throttle.is_shared {
-            true => (
-                StepId::BESIDE_OTHER_OPERATIONS,
-                "only while other operations are called at their own rates",
-            ),
-            false => ("steps/*", "although no second had more calls"),
-        };
-        let wanted = Wanted::Words(format!(
-            "no throttle at the documented {rate} calls a second"
-        ));
-        let got = Got::Words(format!("{}, {circumstance}", throttle.response));
-        self.session.calls.last_exchange = None;
-        let findings = self
-            .session
-            .findings(vec![Finding::new(Place::Rate, wanted, got)]);
-        let step = StepId::of_any_call(position, &throttle.operation);
-        self.session.record_mismatch(findings.in_step(&step));
-        Ok(())
+        if let Some(throttle) = &mut throttle
+            && (throttle.is_within_rate || self.session.calls.pacer.runs_alone)
+        {
+            // The throttle counts even if the run ends before it is explained.
+            throttle.is_shared = self.is_shared(&throttle.operation).await.unwrap_or(false);
+        }
+        if let Some(throttle) = journal.input("throttle", throttle) {
+            self.judge(throttle);
+        }
+        self.delete_backups().await
     }
 
-    async fn prove_throttle(&mut self) -> Result<Option<Throttle>, Stop> {
+    /// Whether an operation is not throttled by itself, and is throttled again beside the others.
+    async fn is_shared(&mut self, throttled: &str) -> Result<bool, Stop> {
         self.waits_in_real_time = true;
-        let mut spacing = Spacing::OneAtATime;
-        let mut throttle = self.trial(&LIMITED, spacing).await?;
-        if throttle.is_none() {
-            spacing = Spacing::SeveralAtATime;
-            let operations = self.operations_with_a_burst().await?;
-            throttle = self.trial(&operations, spacing).await?;
+        let alone = Vec::from_iter(LIMITED.into_iter().filter(|it| *it == throttled));
+        Ok(self.trial(&alone).await?.is_none() && self.trial(&LIMITED).await?.is_some())
+    }
+
+    /// Records a failure, unless others may have caused the throttle.
+    fn judge(&mut self, throttle: Throttle) {
+        let session = &mut *self.session;
+        let pacer = &mut session.calls.pacer;
+        if !pacer.fails_case(session.env, throttle.is_within_rate) {
+            return;
         }
-        if let Some(throttle) = &mut throttle {
-            let operation = LIMITED.into_iter().filter(|it| *it == throttle.operation);
-            let alone = self.trial(&Vec::from_iter(operation), spacing).await?;
-            throttle.is_shared = alone.is_none();
-        }
-        Ok(throttle)
+        let (position, circumstance) = if throttle.is_shared {
+            let circumstance = "only while other operations are called at their own rates";
+            (StepId::BESIDE_OTHER_OPERATIONS, circumstance)
+        } else {
+            ("steps/*", "although no second had more calls")
+        };
+        let got = format!("{}, {circumstance}", throttle.response);
+        session.calls.last_exchange = None;
+        let findings = session.findings(vec![finding(rate_of(&throttle.operation), got)]);
+        let step = StepId::of_any_call(position, &throttle.operation);
+        session.record_mismatch(findings.in_step(&step));
     }
 
     /// Deletes the backups of the trials on a movable clock. The clean-up would keep to the rate of DeleteBackup in real time.
@@ -231,90 +222,57 @@ impl Load<'_, '_> {
         Ok(())
     }
 
-    /// The operations that accept half a second's calls at once.
-    async fn operations_with_a_burst(&mut self) -> Result<Vec<&'static str>, Stop> {
-        let mut operations = Vec::new();
-        for operation in LIMITED {
-            self.pause(QUIET_S / 2.0).await?;
-            let calls = vec![operation; rate_of(operation).div_ceil(2)];
-            let answers = self.send_together(&calls).await?;
-            if !answers.iter().any(|(_, answer)| is_limit(answer)) {
-                operations.push(operation);
-            }
-        }
-        Ok(operations)
-    }
-
-    /// Sends the rates of these operations, and returns a throttle of the first one that gets any.
-    async fn trial(
-        &mut self,
-        operations: &[&'static str],
-        spacing: Spacing,
-    ) -> Result<Option<Throttle>, Stop> {
+    /// Sends the rates of these operations, until one of them is throttled.
+    async fn trial(&mut self, operations: &[&'static str]) -> Result<Option<Throttle>, Stop> {
+        let env = self.session.env;
         self.pause(QUIET_S).await?;
-        let slices_per_second = spacing.slices_per_second();
-        let interval_s = PAUSE_FACTOR / slices_per_second as f64;
+        let interval_s = PAUSE_FACTOR / SLICES_PER_SECOND as f64;
         let bystander = (operations.len() > 1).then_some(BYSTANDER.0);
         let mut tallies = vec![Tally::default(); operations.len()];
         let mut answered: Vec<Moment> = Vec::new();
-        for slice in 0..TRIAL_S * slices_per_second {
-            let second_before = slice.checked_sub(slices_per_second);
+        for slice in 0..TRIAL_S * SLICES_PER_SECOND {
+            let second_before = slice.checked_sub(SLICES_PER_SECOND);
             if let Some(moment) = second_before.and_then(|it| answered.get(it)) {
                 self.wait_until(*moment, PAUSE_FACTOR).await?;
             }
             let mut calls = Vec::new();
             for operation in operations.iter().copied().chain(bystander) {
-                let due_by = |slice| rate_of(operation) * slice / slices_per_second;
-                calls.extend(vec![operation; due_by(slice + 1) - due_by(slice)]);
+                calls.extend(vec![operation; rate_of(operation) / SLICES_PER_SECOND]);
             }
-            let started = self.now().await?;
+            let started = Moment::now(env).await?;
             for (operation, answer) in self.send_together(&calls).await? {
                 let position = operations.iter().position(|it| *it == operation);
                 if let Some(tally) = position.and_then(|it| tallies.get_mut(it)) {
-                    tally.add(&answer);
+                    tally.add(operation, &answer);
                 }
             }
-            let ended = self.now().await?;
-            answered.push(ended);
-            if tallies.iter().any(|it| it.throttle.is_some()) {
+            answered.push(Moment::now(env).await?);
+            if tallies.iter().any(|it| !it.throttles.is_empty()) {
                 break;
             }
-            let is_strict = spacing == Spacing::OneAtATime;
-            self.wait_until(if is_strict { ended } else { started }, interval_s)
-                .await?;
+            self.wait_until(started, interval_s).await?;
         }
-        let mut rejections = operations.iter().zip(tallies);
-        Ok(rejections.find_map(|(operation, tally)| {
-            Some(Throttle {
-                operation: (*operation).to_owned(),
-                response: tally.rejection()?,
-                is_shared: false,
-            })
-        }))
+        Ok(most_telling(
+            tallies.into_iter().flat_map(Tally::rejections),
+        ))
     }
 
-    /// Ends the case as unspecified unless a burst of ListBackups is throttled. One call at a time keeps to one connection, for which
-    /// alone DynamoDB was recorded to enforce the limit.
+    /// Ends the case as unspecified unless a burst of ListBackups is throttled.
     async fn observe_burst(&mut self) -> Result<(), Stop> {
         let env = self.session.env;
-        let operation = "ListBackups";
-        env.check_offered(&Request::of(operation, &self.input))?;
-        let mut is_throttled = None;
+        env.check_offered(&Request::of(BURST_OPERATION, &self.input))?;
+        let mut burst = Burst::default();
         if !env.journal.is_replay() {
-            let started = self.now().await?;
-            let mut tally = Tally::default();
-            for _ in 0..BURST_S * rate_of(operation) {
-                for (_, answer) in self.send_together(&[operation]).await? {
-                    self.session
-                        .check_supported(&Request::of(operation, &self.input), &answer)?;
-                    tally.add(&answer);
-                }
-            }
-            let took_s = self.now().await?.service_s - started.service_s;
-            let is_conclusive = tally.throttle.is_some() || took_s <= BURST_S as f64 / 2.0;
-            is_throttled = is_conclusive.then_some(tally.throttle.is_some());
+            burst = self.burst().await?;
         }
-        match env.journal.input("is_throttled", is_throttled) {
+        if env
+            .journal
+            .flag("has_early_throttle", burst.early_throttle.is_some())
+            && let Some(throttle) = env.journal.input("throttle", burst.early_throttle)
+        {
+            self.judge(throttle);
+        }
+        match env.journal.input("is_throttled", burst.is_throttled) {
             Some(true) => Ok(()),
             Some(false) => Err(Stop::NotPromised(
                 "a service need not enforce the limits".to_owned(),
@@ -323,6 +281,31 @@ impl Load<'_, '_> {
                 "{STATUS_MISSED}the calls came no faster than the limit allows"
             ))),
         }
+    }
+
+    /// One call at a time keeps to one connection, for which alone DynamoDB was recorded to enforce the limit.
+    async fn burst(&mut self) -> Result<Burst, Stop> {
+        let (env, rate) = (self.session.env, rate_of(BURST_OPERATION));
+        if self.session.calls.pacer.runs_alone {
+            self.pause(QUIET_S).await?;
+        }
+        let request = Request::of(BURST_OPERATION, &self.input);
+        let started = Moment::now(env).await?;
+        let (mut early, mut late) = (Tally::default(), Tally::default());
+        for number in 0..BURST_S * rate {
+            for (operation, answer) in self.send_together(&[BURST_OPERATION]).await? {
+                self.session.check_supported(&request, &answer)?;
+                let tally = if number < rate { &mut early } else { &mut late };
+                tally.add(operation, &answer);
+            }
+        }
+        let took_s = Moment::now(env).await?.service_s - started.service_s;
+        let is_throttled = !early.throttles.is_empty() || !late.throttles.is_empty();
+        let is_conclusive = is_throttled || took_s <= BURST_S as f64 / 2.0;
+        Ok(Burst {
+            early_throttle: most_telling(early.throttles),
+            is_throttled: is_conclusive.then_some(is_throttled),
+        })
     }
 
     /// Sends one call of each of these operations at the same time, without retries.
@@ -381,30 +364,17 @@ impl Load<'_, '_> {
         Some(Request::of(operation, &input))
     }
 
-    async fn now(&self) -> Result<Moment, Stop> {
-        let service_s = self.session.env.service.now().await?;
-        Ok(Moment {
-            real: Instant::now(),
-            service_s,
-        })
-    }
-
     async fn pause(&self, seconds: f64) -> Result<(), Stop> {
-        self.wait_until(self.now().await?, seconds).await
+        let now = Moment::now(self.session.env).await?;
+        self.wait_until(now, seconds).await
     }
 
     /// Waits until `seconds` have passed since a moment.
     async fn wait_until(&self, since: Moment, seconds: f64) -> Result<(), Stop> {
         if self.waits_in_real_time {
-            tokio::time::sleep_until(since.real + Duration::from_secs_f64(seconds)).await;
+            since.wait_on_both_clocks(self.session.env, seconds).await
+        } else {
+            since.wait_on_service(self.session.env, seconds).await
         }
-        let left_s = since.service_s + seconds - self.now().await?.service_s;
-        if left_s > 0.0 {
-            let service = self.session.env.service;
-            service
-                .wait(Duration::from_secs_f64(left_s.min(seconds)))
-                .await?;
-        }
-        Ok(())
     }
 }
