@@ -1,5 +1,5 @@
 //! The parts of `lookback check` around the running of cases: selecting them, dividing them between two embedded servers,
-//! comparing them with those of a baseline, and reading and updating the file of known failures.
+//! and reading and updating the file of known failures.
 
 mod catalogue;
 mod expectation_file;
@@ -7,11 +7,9 @@ mod parallel;
 mod promises;
 mod selection;
 mod smoke;
-mod suspects;
 
 pub(crate) use catalogue::{Catalogue, PathQuestion, Sparing};
 pub(crate) use expectation_file::{ExpectationFile, ExpectationFileError};
-pub use lookback_cases::baseline::{Examined, table_probe};
 pub(crate) use parallel::judge_on_two_servers;
 pub use promises::{Promise, Sampled};
 pub use selection::{Selection, SelectionError};
@@ -19,4 +17,3 @@ pub(crate) use selection::{
     add_case_file, add_case_file_as, case_file_id, filter_matches, find_case,
 };
 pub use smoke::SmokeProfile;
-pub use suspects::{BuildRun, Pair, Sighting, Suspect, Suspects};

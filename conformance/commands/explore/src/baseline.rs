@@ -3,10 +3,10 @@
 //! *item programs*, which read and write items. The names in parentheses below are submodules.
 //!
 //! 1. Each *sample*, that is, a program or a saved case, runs on the change and then on the baseline (`build`, `compare`).
-//! 2. A *check* is one judged result, such as a response. If only one build gets it wrong, that is a *discrepancy* (`findings`).
-//! 3. A discrepancy in which the change is the wrong one is a *suspect* (`suspect`, `state`), unless `--accept` lets it pass (`accept`).
-//! 4. While the search continues, suspects are rerun on both builds until they are confirmed or put down to chance (`repeat`).
-//! 5. The confirmed ones, the *regressions*, are shrunk and saved (`shrink`).
+//! 2. The engine's [`Driver`] gets both runs. While the search continues, it has what is worse on the change rerun on both builds
+//!    (`repeat`), unless `--accept` lets it pass (`accept`).
+//! 3. Each difference becomes an entry of the report (`findings`).
+//! 4. The confirmed ones, the *regressions*, are shrunk and saved (`shrink`).
 //!
 //! The run is inconclusive if only one build leaves a program without a verdict, or if nothing was compared.
 
@@ -16,10 +16,9 @@ mod compare;
 mod findings;
 mod repeat;
 mod shrink;
-mod state;
-mod suspect;
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use lookback_cases::baseline::table_probe;
@@ -27,16 +26,17 @@ use lookback_cases::finding::Tier;
 use lookback_cases::run::CaseResult;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::CommandError;
+use lookback_engine::baseline::{Driver, Listing, Logs, Repeater as _, Rules};
 use lookback_gate::baseline::{Entry, Standing};
 use lookback_gate::evidence::Evidence;
-use tokio::sync::{Notify, watch};
+use lookback_reporting::incidents::Incidents;
 
 use crate::judge::recovery::Summary;
 use crate::settings::{CampaignControl, Plan};
 pub use build::Build;
 use build::{Run, Sample};
+use repeat::Recipe;
 pub use shrink::Saved;
-use state::State;
 
 /// Two builds, and what is known of the difference between them.
 pub struct Builds<'a> {
@@ -46,12 +46,56 @@ pub struct Builds<'a> {
     tier: Tier,
     plan: &'a Plan,
     control: &'a CampaignControl,
+    driver: Driver<'static, Run>,
     state: Mutex<State>,
-    /// Wakes the task that repeats suspects, when there is a new one or the search has ended.
-    wake_repeater: Notify,
-    has_search_ended: AtomicBool,
-    /// True while a suspect is likely to be confirmed and end the run. New programs would only take CPU time from its reruns.
-    is_search_paused: watch::Sender<bool>,
+    /// Whether the processes of the search have been stopped.
+    are_stopped: AtomicBool,
+}
+
+#[derive(Default)]
+struct State {
+    /// How to generate each sample again, in the order in which their results arrived.
+    recipes: Vec<Recipe>,
+    /// The position in `recipes` at which the present search began.
+    search_start: usize,
+    /// The entries of the report so far, one for each standing, tier and title.
+    entries: BTreeMap<(Standing, Tier, String), Entry>,
+    /// How many recoveries were judged on both builds.
+    compared_recoveries: u64,
+    /// How many calls of item programs were judged on both builds.
+    compared_calls: u64,
+}
+
+impl State {
+    fn add(&mut self, tier: Tier, entry: Entry) {
+        let key = (entry.standing, tier, entry.title.clone());
+        self.entries.entry(key).or_insert(entry);
+    }
+
+    /// Adds an entry for something that could not be decided, with the reason.
+    fn add_undecided(&mut self, title: &str, why: String) {
+        let entry = Entry::new(Standing::Undecided, title).with("why", why);
+        // The most severe tier puts it first among the undecided entries.
+        self.add(Tier::Data, entry);
+    }
+
+    /// The entries for the report. Once a title is proven to be worse, its undecided or unsteady examples add nothing, and are left out.
+    fn informative_entries(&self) -> Vec<Entry> {
+        let worse = self
+            .entries
+            .values()
+            .filter(|it| it.standing == Standing::Worse);
+        let worse_titles = BTreeSet::from_iter(worse.map(|it| &it.title));
+        let is_informative = |entry: &&Entry| {
+            matches!(entry.standing, Standing::Worse | Standing::Better)
+                || !worse_titles.contains(&entry.title)
+        };
+        self.entries
+            .values()
+            .filter(is_informative)
+            .cloned()
+            .collect()
+    }
 }
 
 impl<'a> Builds<'a> {
@@ -63,16 +107,26 @@ impl<'a> Builds<'a> {
         plan: &'a Plan,
         control: &'a CampaignControl,
     ) -> Self {
+        let listing = if plan.keeps_going {
+            Listing::EachCause
+        } else {
+            Listing::First
+        };
+        let rules = Rules {
+            tier,
+            accepted: BTreeSet::new(),
+            name_of: &findings::name_of,
+            listing,
+        };
         Self {
             change,
             baseline,
             tier,
             plan,
             control,
+            driver: Driver::new(rules),
             state: Mutex::default(),
-            wake_repeater: Notify::new(),
-            has_search_ended: AtomicBool::new(false),
-            is_search_paused: watch::Sender::new(false),
+            are_stopped: AtomicBool::new(false),
         }
     }
 
@@ -84,15 +138,7 @@ impl<'a> Builds<'a> {
     pub(crate) fn must_stop_search(&self) -> bool {
         self.is_interrupted()
             || self.has_given_up()
-            || (!self.plan.keeps_going && self.has_regression())
-    }
-
-    fn is_interrupted(&self) -> bool {
-        self.control.ended.load(Ordering::Relaxed)
-    }
-
-    pub(crate) fn has_regression(&self) -> bool {
-        !self.state().regressions.is_empty()
+            || (!self.plan.keeps_going && self.driver.has_regression())
     }
 
     /// Whether the time limit has cut short some work on either build.
@@ -113,8 +159,13 @@ impl<'a> Builds<'a> {
 
     /// Waits while the search is paused, and returns whether a program may start.
     pub(crate) async fn may_search(&self) -> bool {
-        let mut is_paused = self.is_search_paused.subscribe();
-        is_paused.wait_for(|is_paused| !is_paused).await.is_ok() && !self.must_stop_search()
+        self.driver.until_search_may_go_on().await;
+        !self.must_stop_search()
+    }
+
+    /// What is being repeated, for a progress display.
+    pub(crate) fn progress(&self) -> Option<String> {
+        self.driver.progress()
     }
 
     /// Runs `search`, which compares the builds, and concurrently reruns the suspects that it finds until each is decided.
@@ -125,20 +176,19 @@ impl<'a> Builds<'a> {
         &self,
         search: impl Future<Output = Result<T, CommandError>>,
     ) -> Result<T, CommandError> {
-        // This is called once for the recovery programs and once for the item programs, and each search numbers its samples anew. So forget
-        // the samples of the last search (`recipes`), and which of their checks were put down to chance (`acquitted`).
-        self.has_search_ended.store(false, Ordering::Relaxed);
-        self.state().recipes.clear();
-        self.state().acquitted.clear();
-        let search = async {
-            let found = search.await;
-            self.has_search_ended.store(true, Ordering::Relaxed);
-            self.wake_repeater.notify_one();
-            found
-        };
-        // `take_turns` is the task that reruns the suspects. It ends once the search has ended and every suspect is decided.
-        let (found, ()) = futures::try_join!(search, self.take_turns())?;
-        Ok(found)
+        // There is one search for recovery programs and one for item programs. A rerun of the second leaves out the first.
+        let sample_count = self.state().recipes.len();
+        self.state().search_start = sample_count;
+        self.driver.decide_beside(self, search).await
+    }
+
+    /// Stops the builds unless there is a regression to shrink, and finds out whether the incidents of the change are chance.
+    pub(crate) async fn decide_incidents(&self, logs: Logs<'_>) -> Result<(), CommandError> {
+        self.driver.decide_incidents(self, logs).await
+    }
+
+    pub(crate) fn incidents(&self, logs: Logs<'_>) -> Incidents {
+        self.driver.suspects().incidents(logs)
     }
 
     /// If nothing was compared, tests whether the baseline can create a table at all. Returns the run of that test if it cannot. Returns
@@ -147,23 +197,19 @@ impl<'a> Builds<'a> {
     /// # Errors
     /// The baseline cannot be reached.
     pub(crate) async fn failed_table_probe(&self) -> Result<Option<CaseResult>, CommandError> {
-        let has_compared = self.state().has_compared();
+        let has_compared = {
+            let state = self.state();
+            state.compared_calls > 0 || state.compared_recoveries > 0
+        };
         if has_compared || self.is_interrupted() || self.has_given_up() {
             return Ok(None);
         }
         let Some(probe) = table_probe() else {
             return Ok(None);
         };
-        match self
-            .baseline
-            .run(&Sample::saved(probe.program().clone()))
-            .await?
-        {
-            Run::Case(examined) if !examined.run.trail.has_created_table() => {
-                Ok(Some(examined.run))
-            }
-            _ => Ok(None),
-        }
+        let sample = Sample::saved(probe.program().clone());
+        let result = self.baseline.run(&sample).await?.into_case_result();
+        Ok(result.filter(|it| !it.trail.has_created_table()))
     }
 
     /// The coverage of the run: which ways of recovering items, injected faults and item programs were judged. Both arguments describe the
@@ -179,6 +225,7 @@ impl<'a> Builds<'a> {
         for build in [self.change, self.baseline] {
             clock_errors.extend(build.explorer.clock_error().await);
         }
+        self.report_tried_samples();
         let mut entries = self.state().informative_entries();
         if !clock_errors.is_empty() {
             // If a service's clock no longer advances as told, correct items look wrong, so no regression can be trusted.
@@ -193,6 +240,16 @@ impl<'a> Builds<'a> {
         entries
     }
 
+    /// Adds the entries of the samples that had suspects. All others were reported as they ended.
+    fn report_tried_samples(&self) {
+        let suspects = self.driver.suspects();
+        for first in suspects.samples().filter_map(<[_]>::first) {
+            for (tier, entry) in findings::entries_of(&suspects, first) {
+                self.state().add(tier, entry);
+            }
+        }
+    }
+
     /// Why the run cannot vouch for the change, if it has stopped early or has not compared what it was asked to.
     fn why_incomplete(&self, has_recovery: bool, has_items: bool) -> Option<&'static str> {
         if self.is_interrupted() {
@@ -202,7 +259,7 @@ impl<'a> Builds<'a> {
             return Some(GIVEN_UP);
         }
         // A regression is a result, however little was compared.
-        if self.has_regression() {
+        if self.driver.has_regression() {
             return None;
         }
         let state = self.state();

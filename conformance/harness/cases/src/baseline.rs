@@ -168,12 +168,6 @@ impl Examined {
         self.is_indeterminate() && self.run.trail.calls.fatal.is_none()
     }
 
-    /// Whether its service has crashed at a request that the other was never sent.
-    pub fn has_crashed_beyond(&self, other: &Self) -> bool {
-        let [own, other] = [self, other].map(|it| &it.run.trail.calls);
-        own.fatal.as_ref().is_some_and(|it| !other.cover(own, it))
-    }
-
     /// Why the run has ended early, for people.
     pub fn why_ended(&self) -> String {
         let failure = self.run.failure.as_ref();

@@ -1,1 +1,27 @@
-//! Compares a change with its baseline.
+//! Compares a changed build of a service, the *change*, with its *baseline*.
+//!
+//! A *sample* is a case or a program that runs on both builds. The command chooses the samples, runs them, and words the result.
+//!
+//! 1. The command gives each [`RunPair`] of runs to the [`Driver`]. Each difference in a pair is a [`Sighting`].
+//! 2. What is worse on the change becomes a [`Suspect`], unless `--accept` covers it (`suspects`).
+//! 3. The driver has the command's [`Repeater`] repeat the suspects, in the order of the `queue`, until the
+//!    [trial](lookback_gate::baseline::Trial) has given each a standing.
+//! 4. At last the same trial decides about crashes and the other `incidents` of the change.
+//!
+//! Only the trial can make a comparison end with "worse", so its bound on false alarms holds for defects of every kind and frequency.
+
+mod driver;
+mod incidents;
+mod pair;
+mod queue;
+mod suspects;
+mod whole_run;
+
+pub use driver::{Driver, Repeater};
+pub use incidents::Logs;
+pub use pair::{RunPair, SampleRun, Sighting};
+pub use queue::{Job, Listing, Suspect};
+pub use suspects::{EARLY_END, Rules, Suspects, name_of_early_end};
+
+#[cfg(test)]
+mod tests;

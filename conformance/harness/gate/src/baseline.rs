@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use crate::evidence::Evidence;
 use crate::outcome::{FAILED, NOT_JUDGED};
 use crate::{actions, files};
+pub use incidents::after_trial;
 pub use trial::{Charge, Scope, Trial, Turn};
 pub use turns::Badness;
 

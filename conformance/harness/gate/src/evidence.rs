@@ -102,6 +102,7 @@ impl Evidence {
     /// Adds all incidents of the service so far, with their excuses.
     pub fn add_incidents(&mut self, incidents: Incidents) {
         self.found.extend(incidents.failures());
+        self.inconclusive.extend(incidents.unproven());
         self.incidents = incidents;
     }
 

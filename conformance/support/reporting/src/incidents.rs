@@ -52,6 +52,8 @@ pub enum Excuse {
     Baseline,
     /// `--accept` names its case.
     Accepted,
+    /// The baseline has had none, but that may be chance. The run does not pass either.
+    Unproven,
 }
 
 /// Something that has gone wrong with the service as a whole.
@@ -71,6 +73,9 @@ pub struct Incident {
     pub printed: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub excuse: Option<Excuse>,
+    /// Beside a baseline, what the repetitions have shown.
+    #[serde(skip)]
+    pub evidence: Option<String>,
 }
 
 impl Incident {
@@ -82,6 +87,7 @@ impl Incident {
             cases: BTreeSet::new(),
             printed: Vec::new(),
             excuse: None,
+            evidence: None,
         }
     }
 
@@ -90,14 +96,24 @@ impl Incident {
         matches!(self.kind, IncidentKind::Crash | IncidentKind::FailedRestart)
     }
 
-    fn fails(&self) -> bool {
+    pub fn fails(&self) -> bool {
         self.kind != IncidentKind::NotJudged && self.excuse.is_none()
     }
 
-    /// Whether both may be the same defect. The title of a service's end varies with the moment at which it comes, and with its name.
-    fn is_like(&self, other: &Self) -> bool {
-        let is_end = self.is_outage() || self.kind == IncidentKind::AbortAtStop;
-        self.kind == other.kind && (is_end || self.title == other.title)
+    fn is_unproven(&self) -> bool {
+        self.excuse == Some(Excuse::Unproven)
+    }
+
+    /// What all incidents have in common that may be the same defect. The title of a service's end varies with the moment at which
+    /// it comes, and with its name.
+    pub fn cause(&self) -> String {
+        let cause = match self.kind {
+            IncidentKind::Crash => "crashed",
+            IncidentKind::FailedRestart => "did not come back from a restart",
+            IncidentKind::AbortAtStop => "aborted at its stop",
+            IncidentKind::Unfinished | IncidentKind::NotJudged => &self.title,
+        };
+        format!("service: {cause}")
     }
 }
 
@@ -157,6 +173,10 @@ impl Incidents {
         self.0.iter()
     }
 
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Incident> {
+        self.0.iter_mut()
+    }
+
     pub fn outage_count(&self) -> usize {
         self.iter().filter(|it| it.is_outage()).count()
     }
@@ -164,6 +184,11 @@ impl Incidents {
     /// Whether any of them fails the run.
     pub fn fail_run(&self) -> bool {
         self.iter().any(Incident::fails)
+    }
+
+    /// Whether any of them fails the run, or leaves it without a verdict.
+    pub fn prevent_pass(&self) -> bool {
+        self.iter().any(|it| it.fails() || it.is_unproven())
     }
 
     /// Gives `excuse` to each failing incident that it `applies` to.
@@ -177,19 +202,40 @@ impl Incidents {
         self
     }
 
-    /// Excuses what the baseline has had too, on the same work. Whether the change has it more often is left to the gate's trial.
+    /// Excuses the incidents of the cases that `--accept` names. Other cases and random programs may run into the same defect, so
+    /// that includes those with the same title and operation.
+    #[must_use]
+    pub fn accepting(self, names: &BTreeSet<String>) -> Self {
+        let mut named = self.0.clone();
+        named.retain(|it| !it.cases.is_disjoint(names));
+        self.excused(Excuse::Accepted, |incident| {
+            let mut named = named.iter();
+            named.any(|it| it.title == incident.title && it.operation == incident.operation)
+        })
+    }
+
+    /// Excuses what the baseline has had too, on the same work. The rest is unproven: only the trial of a gate can tell it from chance.
     #[must_use]
     pub fn beside(self, baseline: &Self) -> Self {
-        self.excused(Excuse::Baseline, |incident| {
-            baseline.iter().any(|other| other.is_like(incident))
-        })
+        let causes = BTreeSet::from_iter(baseline.iter().map(Incident::cause));
+        self.excused(Excuse::Baseline, |it| causes.contains(&it.cause()))
+            .excused(Excuse::Unproven, |_| true)
     }
 
     /// A phrase for each title that fails the run, such as `the service crashed (9 times)`.
     pub fn failures(&self) -> Vec<String> {
+        self.summaries(Incident::fails)
+    }
+
+    /// Like [`Self::failures`], for those that leave the run without a verdict.
+    pub fn unproven(&self) -> Vec<String> {
+        self.summaries(Incident::is_unproven)
+    }
+
+    fn summaries(&self, is_wanted: fn(&Incident) -> bool) -> Vec<String> {
         let groups = self.groups().into_iter();
-        let failing = groups.filter(|it| it.first.fails());
-        failing.map(|it| it.summary()).collect()
+        let wanted = groups.filter(|it| is_wanted(it.first));
+        wanted.map(|it| it.summary()).collect()
     }
 
     /// A paragraph for each title.
@@ -197,7 +243,7 @@ impl Incidents {
         let mut text = String::new();
         for group in self.groups() {
             let label = match (group.first.kind, group.first.excuse) {
-                (IncidentKind::NotJudged, _) => "not judged:",
+                (IncidentKind::NotJudged, _) | (_, Some(Excuse::Unproven)) => "not judged:",
                 (_, Some(_)) => "expected:",
                 (_, None) => "FAIL ",
             };
@@ -212,6 +258,7 @@ impl Incidents {
         let test = |group: Group<'_>| {
             let (status, kind) = match group.first.fails() {
                 true => (Status::Unexpected, "unexpected"),
+                false if group.first.is_unproven() => (Status::NotJudged, "not judged"),
                 false => (Status::Expected, "not counted"),
             };
             Test {
@@ -286,6 +333,7 @@ impl Group<'_> {
             ("at", first_names(operations.collect())),
             ("in", first_names(cases.collect())),
             ("printed", last_lines.join("\n")),
+            ("evidence", self.first.evidence.clone().unwrap_or_default()),
         ];
         if self.first.kind == IncidentKind::Unfinished {
             let advice = "if the service only needs more real time, raise --max-wait";

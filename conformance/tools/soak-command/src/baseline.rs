@@ -176,7 +176,7 @@ pub async fn run(
     if let Some(report) = first.of_change.as_ref().filter(|_| load.faults) {
         evidence.add(FAULTS, report.coverage_of_faults());
     }
-    evidence.add_incidents(log.incidents().beside(&baseline_log.incidents()));
+    evidence.add_incidents(suspects.incidents(log.incidents(), &baseline_log.incidents()));
     let took_s = begun.elapsed().as_secs_f64();
     let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
     let comparison = Comparison {

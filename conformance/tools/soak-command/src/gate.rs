@@ -6,7 +6,7 @@ use lookback_account::names::now_ms;
 use lookback_command::{CommandError, columns, print_diagnostic, quote};
 use lookback_gate::causes::{Gate, Options};
 use lookback_gate::files::write_report;
-use lookback_gate::outcome::FAILED;
+use lookback_gate::outcome::{FAILED, NOT_JUDGED};
 use lookback_gate::release::update_line;
 use lookback_reporting::incidents::{IncidentLog, Incidents};
 use lookback_soak::{Expectations, Listed, Report};
@@ -49,21 +49,25 @@ impl<'a> SoakGate<'a> {
         })
     }
 
-    /// Ends an invocation whose run has no report, because of `error`. If `incidents` may be the reason, the service has failed, and
-    /// the files say so.
+    /// Ends an invocation whose run has no report, because of `error`. If `incidents` may be the reason, the files
+    /// report them.
     pub fn end_early(
         &mut self,
         error: CommandError,
         incidents: Incidents,
     ) -> Result<u8, CommandError> {
-        if !incidents.fail_run() {
+        if !incidents.prevent_pass() {
             return Err(error);
         }
+        let (outcome, status) = match incidents.fail_run() {
+            true => ("violation", FAILED),
+            false => ("unknown", NOT_JUDGED),
+        };
         print_diagnostic(&format!("ended early: {error}"));
         if let Some(path) = &self.args.json {
             let report = json!({
                 "version": 1,
-                "outcome": "violation",
+                "outcome": outcome,
                 "crashed": incidents.outage_count() > 0,
                 "incidents": incidents,
             });
@@ -72,7 +76,7 @@ impl<'a> SoakGate<'a> {
         self.results.set_incomplete("the run ended early");
         self.results.set_last_lines(incidents.text(columns()));
         self.results.set_incidents(incidents);
-        Ok(FAILED)
+        Ok(status)
     }
 
     /// Takes the expected violations out of a report, and keeps its results for the last lines.

@@ -9,6 +9,7 @@ mod entries;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_gate::baseline::{Badness, Charge, Scope, Trial, Turn};
+use lookback_reporting::incidents::IncidentKind;
 
 use crate::lacks::SYSTEM_BACKUPS;
 pub use crate::report::shown::Shown;
@@ -75,10 +76,9 @@ impl Suspects {
 
     fn raise(&mut self, subject: Subject, charge: Charge, defect: Defect, baseline: String) {
         // A crash often needs much work, and is no part of a run that could be repeated alone.
-        let scope = if defect.is_crash {
-            Scope::WholeRun
-        } else {
-            Scope::Alone
+        let scope = match defect.incident {
+            Some(IncidentKind::Crash | IncidentKind::FailedRestart) => Scope::WholeRun,
+            _ => Scope::Alone,
         };
         self.trial.raise(subject.clone(), charge, scope);
         (self.suspects.entry(subject)).or_insert(Suspect { defect, baseline });

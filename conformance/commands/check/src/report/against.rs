@@ -8,29 +8,31 @@ pub(crate) use defects::name_of_cause;
 
 use std::collections::BTreeMap;
 
+use lookback_cases::baseline::Examined;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing as CaseStanding;
 use lookback_command::counted;
+use lookback_engine::baseline::{Sighting, Suspects};
 use lookback_gate::baseline::{ChangedRow, Comparison, Entry, Standing};
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
 
 use super::paths::Row;
 use super::{Judged, Outcome};
-use crate::check::Suspects;
+
+pub type CaseSuspects<'a> = Suspects<'a, Examined>;
+pub type CaseSighting<'a> = Sighting<'a, Examined>;
 
 /// How many further cases an entry names, unless it fails the gate.
 const NAMED_CASES_MAX: usize = 5;
 
 /// What the entries are made of.
 struct Sources<'a> {
-    suspects: &'a Suspects<'a>,
+    suspects: &'a CaseSuspects<'a>,
     corpus: &'a Corpus,
     /// That of the change.
     report: &'a Judged,
     of_baseline: &'a Judged,
-    /// Those of the change.
-    incidents: &'a Incidents,
 }
 
 impl Sources<'_> {
@@ -70,7 +72,7 @@ impl Sources<'_> {
 /// Adds the entries, the changed rows, and the `incidents` and the `evidence` about the change to `comparison`. `reports` are those of the baseline and of the change, and `command`
 /// repeats the whole run. In the report that is returned, only the cases of failing entries are unexpected or unsettled.
 pub fn conclude(
-    suspects: &Suspects<'_>,
+    suspects: &CaseSuspects<'_>,
     corpus: &Corpus,
     [of_baseline, report]: [Judged; 2],
     command: &str,
@@ -83,7 +85,6 @@ pub fn conclude(
         corpus,
         report: &report,
         of_baseline: &of_baseline,
-        incidents: &incidents,
     };
     let mut entries = sources.defects(command);
     entries.extend(sources.gaps(command));
@@ -118,7 +119,7 @@ pub fn conclude(
     }
     let report = report.edited(|view| {
         for case in &mut view.cases {
-            if suspects.is_accepted(&case.id) {
+            if suspects.rules.accepted.contains(&case.id) {
                 case.expected = Some("--accept".to_owned());
             }
             case.standing = *standings.get(&case.id).unwrap_or(&CaseStanding::Expected);

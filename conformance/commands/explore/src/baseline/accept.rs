@@ -1,19 +1,18 @@
 //! Implements `--accept`, by which the user lets named regressions pass. They have the same names as in `check`, so one list serves
 //! both commands.
 //!
-//! `cli/baseline.rs` calls [`Builds::accept`] before the search. A [`Discrepancy`] is a result that only one of the two builds gets wrong.
-//! An accepted one is still listed in the report, as [`Standing::Accepted`], but does not fail the run.
+//! `cli/baseline.rs` calls [`Builds::accept`] before the search. An accepted regression is still listed in the report, but does not fail
+//! the run.
 
 use lookback_cases::baseline::cause::Cause;
 use lookback_cases::case::Case;
 use lookback_cases::finding::{Tier, mask_volatile};
 use lookback_command::CommandError;
-use lookback_gate::baseline::Standing;
+use lookback_engine::baseline::RunPair;
 
 use super::Builds;
-use super::build::{Run, Sample};
-use super::findings::Discrepancy;
-use super::state::State;
+use super::build::Sample;
+use super::findings::name_of;
 use crate::judge::items::difference::Kind;
 use crate::judge::items::execute::WrongPart;
 
@@ -39,20 +38,6 @@ pub(super) fn cause_of(part: &WrongPart) -> Option<Cause> {
     }
 }
 
-impl State {
-    /// What `run` gets wrong and `baseline` does not, down to the severity `tier`. A regression that `--accept` names is marked `Accepted`.
-    pub(super) fn discrepancies(&self, run: &Run, baseline: &Run, tier: Tier) -> Vec<Discrepancy> {
-        let mut discrepancies = run.discrepancies(baseline, tier);
-        for discrepancy in &mut discrepancies {
-            if discrepancy.standing == Standing::Worse && self.accepted.contains(&discrepancy.name)
-            {
-                discrepancy.standing = Standing::Accepted;
-            }
-        }
-        discrepancies
-    }
-}
-
 impl Builds<'_> {
     /// Accepts the regressions with these names. `--accept` also takes the ids of built-in cases: those `cases` are run on both builds,
     /// and each regression that they show is accepted as well.
@@ -60,7 +45,7 @@ impl Builds<'_> {
     /// # Errors
     /// A build cannot be reached.
     pub async fn accept(&self, names: &[String], cases: Vec<Case>) -> Result<(), CommandError> {
-        self.state().accepted.extend(names.iter().cloned());
+        let mut accepted = names.to_vec();
         let samples: Vec<Sample> = cases
             .iter()
             .map(|case| Sample::saved(case.program().clone()))
@@ -69,14 +54,15 @@ impl Builds<'_> {
             self.change.run_each(&samples),
             self.baseline.run_each(&samples)
         )?;
-        for (change, baseline) in on_change.iter().zip(&on_baseline) {
-            for discrepancy in change.discrepancies(baseline, self.tier) {
-                // All early ends of runs share one name, so accepting that of one case would accept them in every program.
-                if discrepancy.standing == Standing::Worse && discrepancy.is_of_check() {
-                    self.state().accepted.insert(discrepancy.name);
-                }
-            }
+        for (case, (change, baseline)) in cases.iter().zip(on_change.into_iter().zip(on_baseline)) {
+            let pair = RunPair {
+                sample: case.id.clone(),
+                baseline,
+                change,
+            };
+            accepted.extend(pair.worse(self.tier).iter().filter_map(name_of));
         }
+        self.driver.suspects().rules.accepted.extend(accepted);
         Ok(())
     }
 }

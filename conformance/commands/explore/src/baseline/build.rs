@@ -4,16 +4,19 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::{StreamExt as _, TryStreamExt as _};
-use lookback_cases::baseline::Examined;
+use lookback_cases::baseline::{self, Examined, Results};
 use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 use lookback_command::CommandError;
+use lookback_engine::baseline::SampleRun;
 use lookback_gate::baseline::Scope;
+use lookback_launch::started::Launcher;
 use lookback_traffic::program::Program as ItemProgram;
 
 use crate::draw::Drawn;
 use crate::judge::items::Pair;
-use crate::judge::items::execute::ProgramResult;
+use crate::judge::items::difference::Kind;
+use crate::judge::items::execute::{ProgramResult, WrongPart};
 use crate::run::Explorer;
 use crate::run::recovery::Execution;
 use crate::settings::Plan;
@@ -27,6 +30,8 @@ pub struct Build {
     pub explorer: Explorer,
     /// This build, paired with the reference service that gives the expected responses to item programs.
     pub pair: Pair,
+    /// Set if Lookback has started the build.
+    pub launcher: Option<Launcher>,
 }
 
 /// A program or saved case that runs on both builds.
@@ -99,33 +104,99 @@ impl Sample {
     }
 }
 
-/// A sample that is to run.
-#[derive(Clone, Copy)]
-pub(super) struct Job<'a> {
-    pub sample: &'a Sample,
-    /// How many seconds of real time a single wait may take. `None` means the value of `--max-wait`, which item programs always use.
-    pub wait_s_max: Option<u64>,
+/// One thing that a run gets wrong.
+#[derive(Clone)]
+pub(super) enum Defect {
+    OfCase(baseline::Defect),
+    OfItems(Box<WrongPart>),
 }
 
-impl<'a> Job<'a> {
-    pub fn of(sample: &'a Sample) -> Self {
+/// The result of a sample on one build.
+#[derive(Clone)]
+pub(super) struct Run {
+    pub results: Results<Defect>,
+    /// Set for a saved case or a recovery program.
+    case: Option<Box<Examined>>,
+    /// Why some calls of an item program have no verdict, if that is so.
+    why_unjudged: Option<String>,
+}
+
+impl Run {
+    pub fn of_case(result: CaseResult) -> Self {
+        let examined = Examined::new(result);
         Self {
-            sample,
-            wait_s_max: None,
+            results: examined.results.map(|it| Defect::OfCase(it.clone())),
+            case: Some(Box::new(examined)),
+            why_unjudged: None,
+        }
+    }
+
+    pub fn of_items(result: &ProgramResult) -> Self {
+        let was_throttled = result.indeterminate > 0;
+        let of_call =
+            was_throttled.then(|| "a call was throttled, or the service was gone".to_owned());
+        Self {
+            results: result
+                .results
+                .map(|it| Defect::OfItems(Box::new(it.clone()))),
+            case: None,
+            why_unjudged: result.timed_out.clone().or(of_call),
+        }
+    }
+
+    /// `None` for an item program.
+    pub fn case_result(&self) -> Option<&CaseResult> {
+        Some(&self.case.as_ref()?.run)
+    }
+
+    pub fn into_case_result(self) -> Option<CaseResult> {
+        Some(self.case?.run)
+    }
+
+    /// Why it has ended early, for people.
+    pub fn why_ended(&self) -> String {
+        match &self.case {
+            Some(examined) => examined.why_ended(),
+            None => self.why_unjudged.clone().unwrap_or_default(),
         }
     }
 }
 
-/// The result of a sample on one build.
-pub(super) enum Run {
-    /// Of a saved case or a recovery program.
-    Case(Box<Examined>),
-    Items(Box<ProgramResult>),
-}
+impl SampleRun for Run {
+    type Defect = Defect;
 
-impl Run {
-    pub fn of_case(run: CaseResult) -> Self {
-        Self::Case(Box::new(Examined::new(run)))
+    fn results(&self) -> &Results<Defect> {
+        &self.results
+    }
+
+    fn is_behind(&self, other: &Self) -> bool {
+        match (&self.case, &other.case) {
+            (Some(own), Some(other)) => own.is_behind(other),
+            _ => self.was_unavailable() && !self.results.has_come_as_far_as(&other.results),
+        }
+    }
+
+    fn was_unavailable(&self) -> bool {
+        self.why_unjudged.is_some() || self.case.as_ref().is_some_and(|it| it.was_unavailable())
+    }
+
+    /// An item program is so fast that it counts as 0.
+    fn took_s(&self) -> f64 {
+        self.case_result().map_or(0.0, |it| it.took_s)
+    }
+
+    fn step_of(defect: &Defect) -> Option<usize> {
+        match defect {
+            Defect::OfCase(defect) => Examined::step_of(defect),
+            Defect::OfItems(part) => Some(part.difference.step),
+        }
+    }
+
+    fn is_crash(defect: &Defect) -> bool {
+        match defect {
+            Defect::OfCase(defect) => Examined::is_crash(defect),
+            Defect::OfItems(part) => part.difference.cause.kind == Kind::Unanswered,
+        }
     }
 }
 
@@ -137,17 +208,33 @@ impl Build {
     /// The same build in a new process, or in its present one if Lookback cannot start another. Reruns use this so that behaviour which
     /// varies between processes is not mistaken for a difference between the builds. `scope` says whether the process will rerun one sample
     /// or the whole search.
-    pub(super) async fn renewed(&self, scope: Scope) -> Result<Self, CommandError> {
-        let explorer = self
-            .explorer
-            .renewed(scope)
-            .await
-            .map_err(|why| self.error(why))?;
+    pub(super) async fn renewed(
+        &self,
+        scope: Scope,
+        is_stopped: bool,
+    ) -> Result<Self, CommandError> {
+        let explorer = match &self.launcher {
+            Some(launcher) if is_stopped => self.started_again(launcher).await,
+            _ => self.explorer.renewed(scope).await,
+        };
         Ok(Self {
             name: self.name,
-            explorer,
+            explorer: explorer.map_err(|why| self.error(why))?,
             pair: self.pair.clone(),
+            launcher: self.launcher.clone(),
         })
+    }
+
+    async fn started_again(&self, launcher: &Launcher) -> Result<Explorer, CommandError> {
+        let instance = Box::pin(launcher.start()).await?;
+        instance.keep_running();
+        let (jobs, settings) = (Some(self.jobs()), self.explorer.settings().clone());
+        Ok(Explorer::started(
+            launcher.clone(),
+            instance,
+            jobs,
+            settings,
+        ))
     }
 
     /// How many samples run at once. If Lookback starts a process of the service for each running program, `count_max` is the limit on
@@ -167,37 +254,31 @@ impl Build {
     }
 
     pub(super) async fn run(&self, sample: &Sample) -> Result<Run, CommandError> {
-        self.run_job(Job::of(sample)).await
+        self.run_waiting(sample, None).await
     }
 
     /// The results, in the order of the samples.
     pub(super) async fn run_each(&self, samples: &[Sample]) -> Result<Vec<Run>, CommandError> {
-        let jobs: Vec<Job<'_>> = samples.iter().map(Job::of).collect();
-        self.run_jobs(&jobs).await
-    }
-
-    /// The results, in the order of the jobs.
-    pub(super) async fn run_jobs(&self, jobs: &[Job<'_>]) -> Result<Vec<Run>, CommandError> {
-        let runs = jobs.iter().map(|job| self.run_job(*job));
+        let runs = Vec::from_iter(samples.iter().map(|it| self.run(it)));
         futures::stream::iter(runs)
             .buffered(self.jobs())
             .try_collect()
             .await
     }
 
-    pub(super) async fn run_job(&self, job: Job<'_>) -> Result<Run, CommandError> {
-        match job.sample {
+    /// `wait_s_max` is how many seconds of real time a single wait may take. `None` means the value of `--max-wait`, which item programs
+    /// always use.
+    pub(super) async fn run_waiting(
+        &self,
+        sample: &Sample,
+        wait_s_max: Option<u64>,
+    ) -> Result<Run, CommandError> {
+        match sample {
             Sample::Saved(program) | Sample::Recovery { program, .. } => {
-                let wait_s_max = job
-                    .wait_s_max
-                    .unwrap_or(self.explorer.settings().wait_s_max);
-                let result = self.run_case(program, wait_s_max).await?;
-                Ok(Run::of_case(result))
+                let wait_s_max = wait_s_max.unwrap_or(self.explorer.settings().wait_s_max);
+                Ok(Run::of_case(self.run_case(program, wait_s_max).await?))
             }
-            Sample::Items(program) => {
-                let result = self.run_items(program).await?;
-                Ok(Run::Items(Box::new(result)))
-            }
+            Sample::Items(program) => Ok(Run::of_items(&self.run_items(program).await?)),
         }
     }
 

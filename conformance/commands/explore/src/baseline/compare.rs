@@ -1,47 +1,37 @@
 //! Compares two builds of a service: the *change*, which is under test, and the *baseline*, which it must not be worse than. Each
 //! [`Sample`], a program or a saved case, runs first on the change and then on the baseline. The search calls this as its programs end.
 //!
-//! A result that is worse on the change may be chance, so it only becomes a [`Suspect`], which [reruns](super::repeat) have to
-//! confirm. Any other difference goes into the report at once.
+//! A result that is worse on the change may be chance, so the driver keeps its sample for [reruns](super::repeat). The differences of
+//! any other sample go into the report at once.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use futures::StreamExt as _;
+use futures::{StreamExt as _, TryStreamExt as _};
 use lookback_cases::case::Case;
-use lookback_cases::finding::Tier;
 use lookback_cases::verdict::reason::Prerequisite;
 use lookback_command::{CommandError, Shard};
-use lookback_gate::baseline::Standing;
+use lookback_engine::baseline::{RunPair, SampleRun as _};
 
 use super::Builds;
-use super::build::{Job, Run, Sample};
-use super::findings::Discrepancy;
-use super::suspect::{FirstRuns, Recipe, Suspect};
+use super::build::{Run, Sample};
+use super::findings::{count_of_common_checks, entries_of};
+use super::repeat::{Draw, Recipe};
 use crate::judge::items::execute::ProgramResult;
 use crate::judge::items::results::CampaignResult;
 use crate::judge::recovery::Summary;
 use crate::run::recovery::{Execution, model_failure};
 
-/// How often a sample is retried on the baseline at most, while [`lacks_needed_verdict`] holds.
-const RETRIES: usize = 2;
-
 /// A sample that has run on the change, and not yet on the baseline.
 struct HalfRun {
     sample: Sample,
     on_change: Run,
-    /// Generates the sample again, in case the whole search has to be rerun.
-    recipe: Recipe,
+    draw: Draw,
+    /// See [`Recipe::wait_s_max`].
+    wait_s_max: Option<u64>,
 }
 
 impl HalfRun {
-    fn job(&self) -> Job<'_> {
-        Job {
-            sample: &self.sample,
-            wait_s_max: self.recipe.wait_s_max,
-        }
-    }
-
     /// The half run of a recovery program, a random program of backups, restores, exports and imports.
     fn of_execution(execution: &Execution, wait_s_max: u64) -> Self {
         // If the time limit has cut off the run on the change, run the baseline only up to the last step that failed on the change.
@@ -61,8 +51,8 @@ impl HalfRun {
         Self {
             sample: cut(Sample::of_execution(execution)),
             on_change: Run::of_case(execution.run.clone()),
-            recipe: Recipe::new(move || cut(Sample::of_drawn(redraw())))
-                .with_wait_s_max(wait_s_max),
+            draw: Arc::new(move || cut(Sample::of_drawn(redraw()))),
+            wait_s_max: Some(wait_s_max),
         }
     }
 }
@@ -78,16 +68,6 @@ fn last_failed_step(execution: &Execution) -> Option<usize> {
         .max()
 }
 
-/// Whether the change has wrong data in a place for which the baseline has no result, because a time-out, a throttle or a broken connection
-/// has ended its run. It is then unknown whether the wrong data is a regression.
-fn lacks_needed_verdict(baseline: &Run, change: &Run) -> bool {
-    baseline.is_indeterminate()
-        && change
-            .discrepancies(baseline, Tier::Data)
-            .iter()
-            .any(|it| !it.is_compared)
-}
-
 impl Builds<'_> {
     /// Runs saved cases on both builds and compares them. Counts them in `summary`.
     ///
@@ -101,11 +81,9 @@ impl Builds<'_> {
         let runs = self.change.run_each(&samples).await?;
         // A case that restarts the service cannot run unless Lookback has started that itself. It does not count as replayed.
         let needs_restarts = Some(Prerequisite::Restarts.reason());
-        for run in &runs {
-            if let Run::Case(examined) = run
-                && examined.run.reason == needs_restarts
-            {
-                summary.lacked_restarts.push(examined.run.id.clone());
+        for result in runs.iter().filter_map(Run::case_result) {
+            if result.reason == needs_restarts {
+                summary.lacked_restarts.push(result.id.clone());
             }
         }
         summary.replayed += (runs.len() - summary.lacked_restarts.len()) as u64;
@@ -114,7 +92,8 @@ impl Builds<'_> {
             half_runs.push(HalfRun {
                 sample: sample.clone(),
                 on_change,
-                recipe: Recipe::new(move || sample.clone()),
+                draw: Arc::new(move || sample.clone()),
+                wait_s_max: None,
             });
         }
         self.compare(half_runs).await
@@ -178,8 +157,9 @@ impl Builds<'_> {
         let result = self.change.run_items(&program).await?;
         let half_run = HalfRun {
             sample: Sample::Items(program),
-            on_change: Run::Items(Box::new(result.clone())),
-            recipe: Recipe::new(move || Sample::Items(plan.program(number))),
+            on_change: Run::of_items(&result),
+            draw: Arc::new(move || Sample::Items(plan.program(number))),
+            wait_s_max: None,
         };
         self.compare(vec![half_run]).await?;
         Ok(result)
@@ -187,102 +167,78 @@ impl Builds<'_> {
 
     /// Runs the samples on the baseline, and records how the builds differ.
     async fn compare(&self, half_runs: Vec<HalfRun>) -> Result<(), CommandError> {
-        let jobs: Vec<Job<'_>> = half_runs.iter().map(HalfRun::job).collect();
-        let baseline_runs = self.baseline.run_jobs(&jobs).await?;
-        for (half_run, mut on_baseline) in half_runs.into_iter().zip(baseline_runs) {
-            let mut retries = 0;
-            while retries < RETRIES && lacks_needed_verdict(&on_baseline, &half_run.on_change) {
-                on_baseline = self.baseline.run_job(half_run.job()).await?;
-                retries += 1;
-            }
-            let runs = FirstRuns {
-                sample: half_run.sample,
-                on_baseline,
-                on_change: half_run.on_change,
+        let mut running = Vec::new();
+        for half_run in &half_runs {
+            running.push(
+                self.baseline
+                    .run_waiting(&half_run.sample, half_run.wait_s_max),
+            );
+        }
+        let running = futures::stream::iter(running).buffered(self.baseline.jobs());
+        let baseline_runs: Vec<Run> = running.try_collect().await?;
+        for (half_run, on_baseline) in half_runs.into_iter().zip(baseline_runs) {
+            let pair = RunPair {
+                sample: self.keep_recipe(&half_run),
+                baseline: on_baseline,
+                change: half_run.on_change,
             };
-            self.state().count_compared(&runs);
-            self.note_differences(Arc::new(runs), half_run.recipe).await;
+            self.count_compared(&pair, &half_run.sample);
+            // Before blaming the change, check that the reference model passes the generated program.
+            if let Sample::Recovery { program, .. } = &half_run.sample
+                && self.may_be_worse(&pair)
+                && let Some(why) = model_failure(program, Default::default()).await
+            {
+                let title =
+                    "a program that the reference model fails too, which is a defect of Lookback";
+                self.state().add_undecided(title, why);
+                continue;
+            }
+            self.add(pair);
         }
         Ok(())
     }
 
-    /// Queues a suspect for each result that is worse on the change, and wakes the task that reruns suspects. Any other difference becomes
-    /// an entry of the report at once.
-    async fn note_differences(&self, runs: Arc<FirstRuns>, recipe: Recipe) {
-        let of_change = self
-            .state()
-            .discrepancies(&runs.on_change, &runs.on_baseline, self.tier);
-        let (worse, tolerated): (Vec<_>, Vec<_>) = of_change
-            .into_iter()
-            .partition(|it| it.standing == Standing::Worse);
-        // Before blaming the change, check that the reference model passes the generated program.
-        let why_model_fails = match &runs.sample {
-            Sample::Recovery { program, .. } if !worse.is_empty() => {
-                model_failure(program, Default::default()).await
-            }
-            _ => None,
+    /// Returns the id of the sample. Every recipe is kept, because a later suspect may need a rerun of the whole search.
+    fn keep_recipe(&self, half_run: &HalfRun) -> String {
+        let recipes = &mut self.state().recipes;
+        let id = match &half_run.sample {
+            Sample::Saved(case) => case.id.clone(),
+            _ => format!("program {:09}", recipes.len()),
         };
-        self.report_tolerated(&runs.sample, &tolerated);
-        self.report_improvements(&runs);
-        self.report_missing_verdict(&runs);
-        match why_model_fails {
-            Some(why) => {
-                let title =
-                    "a program that the reference model fails too, which is a defect of Lookback";
-                self.state().add_undecided(title, why);
-            }
-            None => self.keep_for_reruns(&runs, recipe, worse),
+        recipes.push(Recipe {
+            id: id.clone(),
+            draw: Arc::clone(&half_run.draw),
+            wait_s_max: half_run.wait_s_max,
+        });
+        id
+    }
+
+    fn count_compared(&self, pair: &RunPair<Run>, sample: &Sample) {
+        let (count, mut state) = (count_of_common_checks(pair, sample), self.state());
+        match sample {
+            Sample::Saved(_) | Sample::Recovery { .. } => state.compared_recoveries += count,
+            Sample::Items(_) => state.compared_calls += count,
         }
     }
 
-    /// Keeps the recipe of a sample, and queues a suspect for each of its results that is `worse` on the change.
-    fn keep_for_reruns(&self, runs: &Arc<FirstRuns>, recipe: Recipe, worse: Vec<Discrepancy>) {
-        let mut state = self.state();
-        // Keep the recipe even if nothing is worse. A later suspect may need a rerun of the whole search, which includes this sample.
-        let sample_number = state.recipes.len();
-        state.recipes.push(recipe);
-        if worse.is_empty() {
+    fn may_be_worse(&self, pair: &RunPair<Run>) -> bool {
+        let (suspects, worse) = (self.driver.suspects(), pair.worse(self.tier));
+        pair.change.is_behind(&pair.baseline) || worse.iter().any(|it| !suspects.accepts(it))
+    }
+
+    /// Gives a pair to the driver. Unless that needs it for reruns, reports it at once, so that a long search does not fill the memory.
+    fn add(&self, pair: RunPair<Run>) {
+        let id = pair.sample.clone();
+        self.driver.add(pair);
+        let mut suspects = self.driver.suspects();
+        if suspects.needs(&id) {
             return;
         }
-        for discrepancy in worse {
-            state
-                .waiting
-                .push(Suspect::new(discrepancy, sample_number, Arc::clone(runs)));
-        }
-        self.wake_repeater.notify_one();
-    }
-
-    /// Reports what only the change gets wrong but is no regression, for example because `--accept` names it.
-    fn report_tolerated(&self, sample: &Sample, tolerated: &[Discrepancy]) {
-        let mut state = self.state();
-        for discrepancy in tolerated {
-            state.add(
-                discrepancy.tier,
-                discrepancy.entry(discrepancy.standing, sample),
-            );
-        }
-    }
-
-    /// Reports the results that are better on the change. A baseline that has merely ended early is no improvement.
-    fn report_improvements(&self, runs: &FirstRuns) {
-        let mut state = self.state();
-        // The builds are compared in reverse, so `Worse` here means worse on the baseline.
-        for discrepancy in runs.on_baseline.discrepancies(&runs.on_change, self.tier) {
-            if discrepancy.standing == Standing::Worse && discrepancy.is_of_check() {
-                state.add(
-                    discrepancy.tier,
-                    discrepancy.entry(Standing::Better, &runs.sample),
-                );
+        if let Some(first) = suspects.pairs_of(&id).first() {
+            for (tier, entry) in entries_of(&suspects, first) {
+                self.state().add(tier, entry);
             }
         }
-    }
-
-    /// Reports the sample as undecided if the baseline still [lacks a needed verdict](lacks_needed_verdict) after its retries.
-    fn report_missing_verdict(&self, runs: &FirstRuns) {
-        if lacks_needed_verdict(&runs.on_baseline, &runs.on_change) {
-            let title = "the baseline has no verdict where the change has wrong data";
-            let why = runs.on_baseline.why_ended_before(&runs.on_change);
-            self.state().add_undecided(title, why.unwrap_or_default());
-        }
+        suspects.forget(&id);
     }
 }

@@ -1,33 +1,25 @@
-//! Compares two runs of one [`Sample`], one from each build, and describes each difference as a [`Discrepancy`]. The search, the
-//! reruns and the shrinker all use this.
+//! Describes each difference between the runs of one [`Sample`] as a [`Discrepancy`], and words that as an entry of the report.
 //!
-//! A *check* is one judged result, such as the response to a step, and a [`Tier`] is the severity of a wrong one. The comparison has a
-//! direction: `change.discrepancies(baseline, …)` finds regressions, and `baseline.discrepancies(change, …)` finds improvements.
-//! Wherever a function takes a `tier`, it ignores defects that are less severe than that.
+//! A *check* is one judged result, such as the response to a step, and a [`Tier`] is the severity of a wrong one.
 
 use lookback_cases::baseline::cause::Cause;
-use lookback_cases::baseline::{CheckId, Defect, Results};
+use lookback_cases::baseline::{self, CheckId};
 use lookback_cases::finding::{RecoveryPath, Tier, mask_volatile};
-use lookback_cases::knowledge::rule_of_finding;
+use lookback_cases::knowledge::{self, rule_of_finding};
 use lookback_cases::{story, words};
-use lookback_gate::baseline::{Badness, Sides, Standing};
+use lookback_engine::baseline::{EARLY_END, RunPair, Sighting, Suspect, Suspects};
+use lookback_gate::baseline::{Entry, Sides, Standing};
 use lookback_reporting::story::Event;
 
 use super::accept;
-use super::build::{Run, Sample};
-use super::suspect::FirstRuns;
+use super::build::{Defect, Run, Sample};
 use crate::draw::Drawn;
 use crate::judge::items::difference::Kind;
-use crate::judge::items::execute::{Difference, ProgramResult, WrongPart};
+use crate::judge::items::execute::{Difference, WrongPart};
 use crate::report::truncate;
 
-/// A check that one run gets wrong in places where the other run does not.
-#[derive(Clone)]
+/// A check that one run gets wrong in places where the other run does not, or the early end of a run.
 pub(super) struct Discrepancy {
-    /// How the report classifies it: `Worse`, unless the user has accepted it or the runs cannot be compared there.
-    pub standing: Standing,
-    /// `None` if the discrepancy is only that the run ended without a verdict, earlier than the other run.
-    pub check: Option<CheckId>,
     /// The index of the step in its case or item program.
     pub step: Option<usize>,
     pub tier: Tier,
@@ -45,23 +37,14 @@ pub(super) struct Discrepancy {
     pub sides: Sides,
     /// The calls that lead to the defect.
     pub events: Vec<Event>,
-    /// Whether the other run has made the same check. It is false if that run never reached it.
-    pub is_compared: bool,
     /// For an item program, the first wrong place.
     pub difference: Option<Difference>,
 }
 
 impl Discrepancy {
-    /// Whether a check is wrong. Otherwise the run has only ended early.
-    pub fn is_of_check(&self) -> bool {
-        self.check.is_some()
-    }
-
     /// A discrepancy that is tied to no check yet, and is named after its title.
     fn new(title: String, expected: &str, found: &str) -> Self {
         Self {
-            standing: Standing::Worse,
-            check: None,
             step: None,
             tier: Tier::Behaviour,
             name: Cause::Title(title.clone(), None).name(),
@@ -74,7 +57,6 @@ impl Discrepancy {
                 baseline: String::new(),
                 change: truncate(found),
             },
-            is_compared: true,
             events: Vec::new(),
             difference: None,
         }
@@ -82,14 +64,13 @@ impl Discrepancy {
 
     /// For a run that has ended without a verdict, for this reason, where the other went on.
     fn of_early_end(why: &str) -> Self {
-        let title = "a program ends without a verdict, and only on the change";
-        let mut discrepancy = Self::new(title.to_owned(), "a verdict on every step", why);
+        let mut discrepancy = Self::new(EARLY_END.to_owned(), "a verdict on every step", why);
         "it gets further".clone_into(&mut discrepancy.sides.baseline);
         discrepancy
     }
 
-    /// Describes a defect of a recovery program or a saved case. The caller fills in the check, and the result of the other run.
-    fn of_case(defect: &Defect) -> Self {
+    /// Describes a defect of a recovery program or a saved case.
+    fn of_case(defect: &baseline::Defect) -> Self {
         let finding = defect.example();
         let clause_of_path = finding.recovery_path().map(RecoveryPath::guarantee_clause);
         let clause = finding.clause.as_deref().or(clause_of_path);
@@ -136,155 +117,122 @@ impl Discrepancy {
         }
         discrepancy
     }
-}
 
-/// One discrepancy for each check that `run` gets wrong in a place where `other` does not. `D` is the type of a defect, which differs
-/// between cases and item programs.
-fn discrepancies_between<D>(
-    run: &Results<D>,
-    other: &Results<D>,
-    tier: Tier,
-    describe: fn(&D) -> Discrepancy,
-) -> Vec<Discrepancy> {
-    let mut discrepancies = Vec::new();
-    for difference in run.differences(other, tier) {
-        let Some(defect) = difference.defects.first() else {
-            continue;
-        };
-        let mut discrepancy = Discrepancy {
-            standing: difference.standing,
-            check: Some(difference.id.clone()),
-            tier: difference.tier,
-            is_compared: difference.other.is_some(),
-            ..describe(defect)
-        };
+    fn of_defect(defect: &Defect) -> Self {
+        match defect {
+            Defect::OfCase(defect) => Self::of_case(defect),
+            Defect::OfItems(part) => Self::of_items(part),
+        }
+    }
+
+    /// Describes the most severe defect of a difference, and the result of the other run.
+    pub fn of(sighting: &Sighting<'_, Run>) -> Option<Self> {
+        let difference = &sighting.difference;
+        let mut discrepancy = Self::of_defect(difference.defects.first()?);
+        discrepancy.tier = difference.tier;
         discrepancy.sides.baseline = match difference.other {
-            None => "not reached".to_owned(),
+            None => format!("not reached: {}", sighting.other.why_ended()),
             Some(checked) => match checked.defects().first() {
                 None => "as expected".to_owned(),
-                Some(defect) => format!("wrong in other places: {}", describe(defect).headline),
+                Some(defect) => format!(
+                    "wrong in other places: {}",
+                    Self::of_defect(defect).headline
+                ),
             },
         };
-        discrepancies.push(discrepancy);
+        Some(discrepancy)
     }
-    discrepancies
-}
 
-fn has_defect<D>(results: &Results<D>, tier: Tier) -> bool {
-    // Every defect is a difference from a run that has no results.
-    !results.differences(&Results::default(), tier).is_empty()
-}
-
-impl ProgramResult {
-    /// Why some calls of the item program have no verdict, if that is so.
-    fn why_unjudged(&self) -> Option<&str> {
-        match &self.timed_out {
-            Some(why) => Some(why),
-            None if self.indeterminate > 0 => Some("a call was throttled, or the service was gone"),
-            None => None,
+    /// `saved_case` is the id of its sample, if that is one. `evidence` says how often it has recurred, if it was a suspect.
+    fn entry(
+        self,
+        standing: Standing,
+        saved_case: Option<&str>,
+        evidence: Option<String>,
+    ) -> Entry {
+        let mut sides = self.sides;
+        // An improvement is a defect of the baseline, so its two sides are reversed.
+        if standing == Standing::Better {
+            std::mem::swap(&mut sides.baseline, &mut sides.change);
+        }
+        let clause = self.clause.as_deref().and_then(knowledge::clause);
+        let keeps_from_passing = matches!(standing, Standing::Worse | Standing::Undecided);
+        let facts = [
+            ("case", saved_case.map(str::to_owned)),
+            ("step", Some(self.place).filter(|it| !it.is_empty())),
+            ("clause", clause.map(|it| it.citation())),
+            ("evidence", evidence),
+            (
+                "accept",
+                keeps_from_passing.then(|| format!("--accept {}", self.name)),
+            ),
+        ];
+        let facts = facts.into_iter();
+        Entry {
+            facts: facts
+                .filter_map(|(label, text)| Some((label.to_owned(), text?)))
+                .collect(),
+            headline: Some(self.headline),
+            sides: Some(sides),
+            events: self.events,
+            ..Entry::new(standing, self.title)
         }
     }
 }
 
-impl Run {
-    /// Whether it has a defect of this tier or a more severe one.
-    pub fn has_defect(&self, tier: Tier) -> bool {
-        match self {
-            Self::Case(run) => has_defect(&run.results, tier),
-            Self::Items(run) => has_defect(&run.results, tier),
+/// The name by which `--accept` covers all differences with the cause of this one.
+pub(super) fn name_of(sighting: &Sighting<'_, Run>) -> Option<String> {
+    Some(Discrepancy::of_defect(sighting.difference.defects.first()?).name)
+}
+
+/// An entry for each difference in the sample of this `first` pair, with its tier. Earlier steps come first.
+pub(super) fn entries_of(suspects: &Suspects<'_, Run>, first: &RunPair<Run>) -> Vec<(Tier, Entry)> {
+    let (id, mut found) = (first.sample.as_str(), Vec::new());
+    for sighting in suspects.sightings_in(id) {
+        if let Some(discrepancy) = Discrepancy::of(&sighting) {
+            found.push((discrepancy, sighting.standing, sighting.suspect()));
         }
     }
+    found.sort_by_key(|(discrepancy, ..)| discrepancy.step);
+    if let Some(standing) = suspects.early_end(id) {
+        let discrepancy = Discrepancy::of_early_end(&first.change.why_ended());
+        found.push((discrepancy, standing, Suspect::EarlyEnd(id.to_owned())));
+    }
+    // Only a saved case has the same id in the runner as in the comparison.
+    let is_saved = first.change.case_result().is_some_and(|it| it.id == id);
+    let trial = suspects.trial();
+    let entries = found.into_iter().map(|(discrepancy, standing, suspect)| {
+        let was_tried = trial.has(&suspect) && standing != Standing::Better;
+        let evidence = was_tried.then(|| trial.evidence(&suspect));
+        (
+            discrepancy.tier,
+            discrepancy.entry(standing, is_saved.then_some(id), evidence),
+        )
+    });
+    entries.collect()
+}
 
-    /// Whether a time-out, a throttle or the like has ended it.
-    pub fn is_indeterminate(&self) -> bool {
-        match self {
-            Self::Case(run) => run.is_indeterminate(),
-            Self::Items(run) => run.why_unjudged().is_some(),
+/// How many checks that count as coverage were judged in both runs. For a recovery program those are the comparisons of recovered
+/// items, and for an item program its calls after the creation of the tables. A saved case has none.
+pub(super) fn count_of_common_checks(pair: &RunPair<Run>, sample: &Sample) -> u64 {
+    let (baseline, change) = (&pair.baseline.results, &pair.change.results);
+    let count = match sample {
+        Sample::Saved(_) => 0,
+        Sample::Recovery { drawn, .. } => {
+            let checks = checks_of_recovered_items(drawn).into_iter();
+            checks
+                .filter(|it| change.is_comparable(it, baseline))
+                .count()
         }
-    }
-
-    /// Why this run ended earlier than the other. `None` if it did not, or if a defect ended it.
-    pub(crate) fn why_ended_before(&self, other: &Self) -> Option<String> {
-        match (self, other) {
-            (Self::Case(run), Self::Case(other)) => run.is_behind(other).then(|| run.why_ended()),
-            (Self::Items(run), Self::Items(other)) => {
-                if run.results.has_come_as_far_as(&other.results) {
-                    return None;
-                }
-                run.why_unjudged().map(str::to_owned)
-            }
-            _ => None,
+        Sample::Items(program) => {
+            let common = change
+                .checks
+                .keys()
+                .filter(|it| baseline.checks.contains_key(it));
+            common.count().saturating_sub(program.tables.len())
         }
-    }
-
-    /// What this run gets wrong and the other does not, the most severe and then the earliest first.
-    pub(crate) fn discrepancies(&self, other: &Self, tier: Tier) -> Vec<Discrepancy> {
-        let mut discrepancies = match (self, other) {
-            (Self::Case(run), Self::Case(other)) => {
-                discrepancies_between(&run.results, &other.results, tier, Discrepancy::of_case)
-            }
-            (Self::Items(run), Self::Items(other)) => {
-                discrepancies_between(&run.results, &other.results, tier, Discrepancy::of_items)
-            }
-            _ => Vec::new(),
-        };
-        discrepancies.sort_by_key(|discrepancy| (discrepancy.tier, discrepancy.step));
-        // Report an early end only if there is no regression, which would be more informative.
-        let is_worse = discrepancies
-            .iter()
-            .any(|it| it.standing == Standing::Worse);
-        if !is_worse && let Some(why) = self.why_ended_before(other) {
-            discrepancies.push(Discrepancy::of_early_end(&why));
-        }
-        discrepancies
-    }
-
-    /// How badly this rerun fails the check of a discrepancy, not counting what the baseline got wrong in `first_runs`, the runs that
-    /// showed the discrepancy. Returns `None` if the rerun did not judge that check.
-    pub fn badness(
-        &self,
-        discrepancy: &Discrepancy,
-        first_runs: &FirstRuns,
-        tier: Tier,
-    ) -> Option<Badness> {
-        let Some(check) = &discrepancy.check else {
-            // The discrepancy is an early end, so the only question is whether the rerun has ended early too.
-            let has_ended_early = self.why_ended_before(&first_runs.on_baseline).is_some();
-            return Some(Badness::of(has_ended_early));
-        };
-        match (self, &first_runs.on_baseline, &first_runs.on_change) {
-            (Self::Case(rerun), Self::Case(baseline), Self::Case(change)) => {
-                let first_results = [&baseline.results, &change.results];
-                rerun.results.badness_beyond(check, first_results, tier)
-            }
-            (Self::Items(rerun), Self::Items(baseline), Self::Items(change)) => {
-                let first_results = [&baseline.results, &change.results];
-                rerun.results.badness_beyond(check, first_results, tier)
-            }
-            // Runs of one sample are always of one kind.
-            _ => None,
-        }
-    }
-
-    /// How many checks that count as coverage were judged in both runs. For a recovery program those are the comparisons of recovered
-    /// items, and for an item program its calls after the creation of the tables. A saved case has none.
-    pub(crate) fn count_of_common_checks(&self, other: &Self, sample: &Sample) -> u64 {
-        let count = match (self, other, sample) {
-            (Self::Case(run), Self::Case(other), Sample::Recovery { drawn, .. }) => {
-                checks_of_recovered_items(drawn)
-                    .iter()
-                    .filter(|check| run.results.is_comparable(check, &other.results))
-                    .count()
-            }
-            (Self::Items(run), Self::Items(other), Sample::Items(program)) => {
-                let checks = run.results.checks.keys();
-                let common = checks.filter(|check| other.results.checks.contains_key(check));
-                common.count().saturating_sub(program.tables.len())
-            }
-            _ => 0,
-        };
-        count as u64
-    }
+    };
+    count as u64
 }
 
 /// The checks of a program that compare recovered items. A check is left out if a result without items may pass it, because a service

@@ -4,25 +4,24 @@
 //! Two builds of the service are compared: the *change* is the one under test, and the *baseline* is the one that it must not be worse
 //! than. The shrinker knows only one service. So each of its candidates runs on both builds here, and it is told of a failure only if
 //! the change is worse.
-//!
-//! A [`Suspect`] is a result that was worse on the change. Reruns have confirmed all those in this file, so they are *regressions*. Its
-//! [`Discrepancy`] says what was wrong, and its [`Sample`] is the program or the saved case that showed it.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use lookback_cases::baseline::Results;
 use lookback_cases::corpus::Source;
 use lookback_cases::finding::{Findings, Got, Tier};
 use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 use lookback_cases::words;
 use lookback_command::CommandError;
+use lookback_engine::baseline::{Repeater as _, SampleRun as _};
 use lookback_gate::baseline::Standing;
 use lookback_reproduce::{Failure, NotReproduced, Reproduction, reproduce};
 
 use super::Builds;
 use super::build::{Run, Sample};
 use super::findings::Discrepancy;
-use super::suspect::Suspect;
 use crate::judge::items::Pair;
 use crate::judge::recovery::Finding;
 use crate::save::{Entry, Options, Progress, clauses, internal_error};
@@ -32,6 +31,15 @@ use crate::shrink::assertion::Gaps;
 /// The least severe tier, so that defects of every severity count while shrinking. The tier of the regression would be too strict a
 /// filter, because a difference may get another tier once its item program is converted to a case.
 const ANY_TIER: Tier = Tier::Wording;
+
+/// A result that reruns have shown to be worse on the change.
+struct Regression {
+    discrepancy: Discrepancy,
+    /// The program or the saved case that has shown it, up to its step.
+    sample: Sample,
+    on_baseline: Run,
+    on_change: Run,
+}
 
 /// A saved case that reproduces one regression.
 pub struct Saved {
@@ -53,30 +61,46 @@ impl Builds<'_> {
         command: &str,
         progress: &Progress,
     ) -> Result<Vec<Saved>, CommandError> {
-        // `state()` takes a lock, which cannot be held while shrinking. So the regressions are taken out here, and put back below.
-        let mut regressions = std::mem::take(&mut self.state().regressions);
-        regressions.sort_by_key(|it| it.suspect.discrepancy.tier);
-        // Skip the regressions that show only when the whole search is repeated, because their program alone does not fail.
+        let regressions = self.regressions(options.findings_max);
         let shrinks = regressions
             .iter()
-            .filter(|it| !it.needs_whole_run)
-            .take(options.findings_max)
-            .map(|it| self.save_one(&it.suspect, source, options, command, progress));
+            .map(|it| self.save_one(it, source, options, command, progress));
         let saved = futures::future::join_all(shrinks).await;
-        self.state().regressions = regressions;
         saved.into_iter().filter_map(Result::transpose).collect()
+    }
+
+    /// One regression for each title, the most severe first. Those that show only when the whole search is repeated are left out, because
+    /// their program alone does not fail.
+    fn regressions(&self, count_max: usize) -> Vec<Regression> {
+        let suspects = self.driver.suspects();
+        let mut worse = suspects.sightings();
+        worse.retain(|it| it.standing == Standing::Worse);
+        worse.retain(|it| !suspects.trial().needs_whole_run(&it.suspect()));
+        worse.sort_by_key(|it| it.difference.tier);
+        let mut titles = BTreeSet::new();
+        let regressions = worse.iter().filter_map(|sighting| {
+            let discrepancy =
+                Discrepancy::of(sighting).filter(|it| titles.insert(it.title.clone()))?;
+            Some(Regression {
+                discrepancy,
+                sample: self.sample(sighting.sample, sighting.last_step())?,
+                on_baseline: sighting.other.clone(),
+                on_change: sighting.wrong.clone(),
+            })
+        });
+        regressions.take(count_max).collect()
     }
 
     /// Shrinks and saves one regression. Returns `None` if it cannot be expressed as a case.
     async fn save_one(
         &self,
-        suspect: &Suspect,
+        regression: &Regression,
         source: &Source,
         options: &Options,
         command: &str,
         progress: &Progress,
     ) -> Result<Option<Saved>, CommandError> {
-        let Some(mut entry) = self.entry_of(suspect, options, command).await else {
+        let Some(mut entry) = self.entry_of(regression, options, command).await else {
             return Ok(None);
         };
         let Some(case) = entry.case_for_shrinker() else {
@@ -88,10 +112,10 @@ impl Builds<'_> {
         let stops = || is_late() || self.is_interrupted();
         let note_progress = |tries, steps| progress.note(tries, steps);
         let limits = explorer.limits(options.tries_max, &stops, &note_progress);
-        let service = |candidate| self.run_on_both(candidate, suspect);
+        let service = |candidate| self.run_on_both(candidate, regression);
         let shrunk = Box::pin(reproduce(&case, &entry.failure, limits, service)).await;
 
-        let title = suspect.discrepancy.title.clone();
+        let title = regression.discrepancy.title.clone();
         let folder = options.folder_in(source);
         let saved = match shrunk {
             Ok(shrunk) => {
@@ -115,31 +139,38 @@ impl Builds<'_> {
 
     /// Runs a candidate of the shrinker and returns its result on the change. Failures of the last step are removed unless they are
     /// worse than on the baseline, so that shrinking cannot drift to a defect that both builds have.
-    async fn run_on_both(&self, candidate: Program, suspect: &Suspect) -> Option<CaseResult> {
+    async fn run_on_both(&self, candidate: Program, regression: &Regression) -> Option<CaseResult> {
         let last_step = candidate.steps.len().checked_sub(1);
         let sample = Sample::saved(candidate);
         let on_change = self.change.run(&sample).await.ok()?;
         let mut is_worse = false;
-        if on_change.has_defect(ANY_TIER) {
+        // Every defect is a difference from a run that has no results.
+        let has_defect = !on_change
+            .results
+            .differences(&Results::default(), ANY_TIER)
+            .is_empty();
+        if has_defect {
             let on_baseline = self.baseline.run(&sample).await.ok()?;
-            is_worse = is_worse_at(last_step, &on_change, &on_baseline, suspect);
+            is_worse = is_worse_at(last_step, &on_change, &on_baseline, regression);
         }
-        let Run::Case(examined) = on_change else {
-            return None;
-        };
-        let mut result = examined.run;
+        let mut result = on_change.into_case_result()?;
         if !is_worse && let Some(Findings(findings)) = &mut result.failure {
             findings.retain(|it| it.step.index != last_step);
         }
         Some(result)
     }
 
-    /// The unshrunk program of a suspect as an [`Entry`], the form in which a failure is shrunk and saved. `None` if no case can show it.
-    async fn entry_of(&self, suspect: &Suspect, options: &Options, command: &str) -> Option<Entry> {
-        let Sample::Items(program) = suspect.sample() else {
-            return Entry::of_finding(&finding_of(suspect)?, command);
+    /// The unshrunk program of a regression as an [`Entry`], the form in which a failure is shrunk and saved. `None` if no case can show it.
+    async fn entry_of(
+        &self,
+        regression: &Regression,
+        options: &Options,
+        command: &str,
+    ) -> Option<Entry> {
+        let Sample::Items(program) = &regression.sample else {
+            return Entry::of_finding(&finding_of(regression)?, command);
         };
-        let whole = Shrunk::as_found(suspect.discrepancy.difference.clone()?, program.clone());
+        let whole = Shrunk::as_found(regression.discrepancy.difference.clone()?, program.clone());
         // The case that is made from an item program is tried at once, with its waits (`Gaps::Kept`). So reserve a process of the change.
         let lease = self.change.explorer.instances.lease().await.ok()?;
         let pair = Pair {
@@ -150,27 +181,27 @@ impl Builds<'_> {
     }
 }
 
-/// Whether the change is worse than the baseline in this step of a candidate for `suspect`.
-fn is_worse_at(step: Option<usize>, on_change: &Run, on_baseline: &Run, suspect: &Suspect) -> bool {
-    let discrepancies = on_change.discrepancies(on_baseline, ANY_TIER);
-    if discrepancies
-        .iter()
-        .any(|it| it.standing == Standing::Worse && it.step == step)
-    {
+/// Whether the change is worse than the baseline in this step of a candidate for `regression`.
+fn is_worse_at(
+    step: Option<usize>,
+    on_change: &Run,
+    on_baseline: &Run,
+    regression: &Regression,
+) -> bool {
+    let worse = on_change.results.worse_than(&on_baseline.results, ANY_TIER);
+    let mut first_defects = worse.iter().filter_map(|it| it.defects.first());
+    if first_defects.any(|it| Run::step_of(it) == step) {
         return true;
     }
     // An item program compares responses in finer detail than the case made from it. Both builds may therefore fail the same step of the
     // case, although the item program has shown the change to be worse. So the change also counts as worse if its wrong values differ.
-    let is_from_item_program = matches!(suspect.sample(), Sample::Items(_));
+    let is_from_item_program = matches!(regression.sample, Sample::Items(_));
     is_from_item_program && wrong_values(on_change, step) != wrong_values(on_baseline, step)
 }
 
 /// The wrong values that a run of a case returned in this step.
 fn wrong_values(run: &Run, step: Option<usize>) -> Vec<&Got> {
-    let Run::Case(examined) = run else {
-        return Vec::new();
-    };
-    let Some(Findings(findings)) = &examined.run.failure else {
+    let Some(Findings(findings)) = run.case_result().and_then(|it| it.failure.as_ref()) else {
         return Vec::new();
     };
     findings
@@ -180,15 +211,11 @@ fn wrong_values(run: &Run, step: Option<usize>) -> Vec<&Got> {
         .collect()
 }
 
-/// Converts a suspect of a recovery program to the finding that a run without a baseline would report.
-fn finding_of(suspect: &Suspect) -> Option<Finding> {
-    let discrepancy = &suspect.discrepancy;
-    let program = suspect.sample().drawn()?;
-    let failure = failure_of(
-        discrepancy,
-        &suspect.first_runs.on_baseline,
-        &suspect.first_runs.on_change,
-    )?;
+/// Converts a regression of a recovery program to the finding that a run without a baseline would report.
+fn finding_of(regression: &Regression) -> Option<Finding> {
+    let discrepancy = &regression.discrepancy;
+    let program = regression.sample.drawn()?;
+    let failure = failure_of(discrepancy, &regression.on_baseline, &regression.on_change)?;
     // Cite the rule of DynamoDB that the generator has given for this step (its `origin`), or else that of the discrepancy, or else none.
     let clause = match discrepancy.step.and_then(|step| program.origin(step)) {
         Some(origin) if !origin.clause.is_empty() => origin.clause,
@@ -245,15 +272,15 @@ fn distance(
 
 /// The failures in the steps of a case, and then the response fields that differ from the reference model's.
 fn failures(run: &Run) -> Vec<Failure> {
-    let Run::Case(examined) = run else {
+    let Some(result) = run.case_result() else {
         return Vec::new();
     };
     let mut failures = Vec::new();
-    if let Some(of_steps) = &examined.run.failure {
+    if let Some(of_steps) = &result.failure {
         failures.extend(Failure::all_of(of_steps));
     }
     // No step asserts those fields, so they are not in `failure`. They are the further findings that have an `assertion`.
-    let mut wrong_fields = examined.run.trail.further_findings.clone();
+    let mut wrong_fields = result.trail.further_findings.clone();
     wrong_fields.retain(|it| it.assertion.is_some());
     failures.extend(Failure::all_of(&Findings(wrong_fields)));
     failures

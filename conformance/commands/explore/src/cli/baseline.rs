@@ -13,7 +13,9 @@ use lookback_command::{
     CommandError, INTERRUPTED, Signals, columns, counted, listen, print, print_diagnostic,
     print_verbatim,
 };
+use lookback_engine::baseline::Logs;
 use lookback_gate::baseline::{Comparison, Entry, Files, Standing};
+use lookback_reporting::incidents::Incidents;
 use lookback_reporting::story::{Severity, Story};
 use lookback_service::baseline::{creates_no_table, of_baseline};
 use lookback_service::owned::supervise;
@@ -65,6 +67,13 @@ impl Session<'_> {
         // There is no result if a second signal has ended the work.
         let status = result.unwrap_or(Ok(INTERRUPTED))?;
         Ok(completion.status(status))
+    }
+
+    fn logs(&self) -> Logs<'_> {
+        Logs {
+            baseline: &self.baseline_incidents,
+            change: &self.incidents,
+        }
     }
 
     /// Starts or connects to both builds at once, and then to the reference.
@@ -124,6 +133,7 @@ impl Session<'_> {
             name,
             explorer: service.explorer(self.args, settings),
             pair,
+            launcher: service.setup.started.as_ref().map(|it| it.0.clone()),
         })
     }
 
@@ -170,7 +180,9 @@ impl Session<'_> {
             items,
             items_took_s: started.elapsed().as_secs_f64(),
         };
-        let mut comparison = self.comparison(&builds, services, &searched, seed).await?;
+        let mut comparison = self
+            .comparison(&builds, &searched, seed, &mut monitor)
+            .await?;
         print_verbatim(&comparison.text(columns()));
 
         self.restart_time_limit_for_shrinking(&change.explorer);
@@ -178,7 +190,9 @@ impl Session<'_> {
         let saved = self.shrink_regressions(&builds, seed, &mut monitor).await;
         // The reports are written even if a case could not be saved.
         self.add_saved(&mut comparison, saved.as_deref().unwrap_or_default());
-        let status = self.write_reports(comparison, services, searched, seed)?;
+        // The service may have crashed during shrinking. That cannot change the status: shrinking runs only after a regression.
+        let incidents = builds.incidents(self.logs());
+        let status = self.write_reports(comparison, incidents, services, searched, seed)?;
         saved?;
         // `ended` means that the run was interrupted.
         if control.ended.load(Ordering::Relaxed) {
@@ -256,15 +270,18 @@ impl Session<'_> {
     async fn comparison(
         &self,
         builds: &Builds<'_>,
-        services: &Services,
         searched: &Searched,
         seed: u64,
+        monitor: &mut Monitor,
     ) -> Result<Comparison, CommandError> {
         let args = self.args;
         // A service may offer no way to recover items. As in a run without a baseline, the item programs alone then judge it.
         let has_recovery = searched.recovery.programs > 0;
         let has_item_programs = args.focus()? != Focus::Recovery;
         let entries = builds.entries(has_recovery, has_item_programs).await;
+        let deciding = builds.decide_incidents(self.logs());
+        let progress = || "repeating what may have crashed the service".to_owned();
+        monitor.watch(progress, deciding).await?;
         let total_s = self.started.elapsed().as_secs_f64();
         let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
         let comparison = Comparison {
@@ -274,18 +291,10 @@ impl Session<'_> {
             entries,
             ..Comparison::default()
         };
-        for service in [&services.change, &services.baseline] {
-            // A regression fails the run anyway, and shrinking it needs both builds.
-            if builds.has_regression() {
-                service.setup.look_for_crashes().await;
-            } else {
-                service.setup.stop().await;
-            }
-        }
         // The evidence says what was judged, and lists incidents such as crashes. `resting_on` adds entries for those incidents and for
         // whatever was asked for but not judged, so that a run which has compared too little cannot pass.
         let mut evidence = Builds::evidence(&searched.recovery, searched.items.programs);
-        evidence.add_incidents(self.incidents_beside_baseline());
+        evidence.add_incidents(builds.incidents(self.logs()));
         let mut comparison = comparison.resting_on(evidence);
         // Standings are ordered worst first, so this selects the entries that prevent a pass.
         for entry in &mut comparison.entries {
@@ -350,6 +359,7 @@ impl Session<'_> {
     fn write_reports(
         &self,
         comparison: Comparison,
+        incidents: Incidents,
         services: &Services,
         searched: Searched,
         seed: u64,
@@ -370,9 +380,7 @@ impl Session<'_> {
                 command: &args.repeat_command(seed),
             };
             let mut run = Exploration::new(Report::new(info, searched.items), searched.recovery);
-            // Collect the incidents again, because the service may have crashed during shrinking. That cannot change the status: shrinking
-            // runs only if the comparison has failed already.
-            run.incidents = self.incidents_beside_baseline();
+            run.incidents = incidents;
             run.against_baseline = Some(comparison);
             lookback_command::write(path, &run.json())?;
         }

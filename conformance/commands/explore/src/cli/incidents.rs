@@ -60,34 +60,23 @@ impl Session<'_> {
         report.judged.is_some_and(|index| index < entry_count)
     }
 
-    /// The incidents of the changed build. One is excused if the baseline build has had it too, or if `--accept` names a case that it has
-    /// ended.
-    pub(super) fn incidents_beside_baseline(&self) -> Incidents {
-        let of_baseline = self.baseline_incidents.incidents();
-        let incidents = self.incidents.incidents().beside(&of_baseline);
-        // Random programs may run into the same defect as a case of `--accept`. So every incident with the same title and operation is
-        // excused too, whichever program it has ended.
-        let is_accepted = |it: &&Incident| self.args.accept.iter().any(|id| it.cases.contains(id));
-        let accepted = Vec::from_iter(incidents.iter().filter(is_accepted).cloned());
-        incidents.excused(Excuse::Accepted, |incident| {
-            let mut accepted = accepted.iter();
-            accepted.any(|it| it.title == incident.title && it.operation == incident.operation)
-        })
-    }
-
-    /// The incidents of a run that has stopped before its report, with or without a baseline.
-    ///
-    /// `--expectations` excuses none of them, because that takes a matching failure among the run's results, and there are no results.
-    /// Only the excuses of a run with a baseline remain. In any other run, the baseline's log and `--accept` are empty, and excuse nothing.
+    /// The incidents of a run that has stopped before its report. `--expectations` excuses none of them, because that takes a matching
+    /// failure among the run's results, and there are no results.
     fn incidents_without_results(&self) -> Incidents {
-        self.incidents_beside_baseline()
+        let incidents = self.incidents.incidents();
+        if !self.args.has_baseline() {
+            return incidents;
+        }
+        let accepted = self.args.accept.iter().cloned().collect();
+        let of_baseline = self.baseline_incidents.incidents();
+        incidents.accepting(&accepted).beside(&of_baseline)
     }
 
-    /// Ends a run that `error` has stopped before its report. If an incident fails the run, it may be the reason for the error, so this
+    /// Ends a run that `error` has stopped before its report. If an incident prevents a pass, it may be the reason for the error, so this
     /// prints a report without programs and returns its exit status. Otherwise it returns `error`.
     pub(super) fn end_early(&mut self, error: CommandError, seed: u64) -> Result<u8, CommandError> {
         let incidents = self.incidents_without_results();
-        if !incidents.fail_run() {
+        if !incidents.prevent_pass() {
             return Err(error);
         }
         let args = self.args;

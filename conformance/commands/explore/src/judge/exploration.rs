@@ -105,7 +105,7 @@ impl Exploration {
     pub fn exit_status(&self) -> u8 {
         match &self.against_baseline {
             Some(comparison) => comparison.exit_status(),
-            None if self.has_lost_target() && !self.incidents.fail_run() => EXIT_ERROR,
+            None if self.has_lost_target() && !self.incidents.prevent_pass() => EXIT_ERROR,
             None => self.evidence().decide().status(),
         }
     }

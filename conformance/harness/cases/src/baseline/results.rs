@@ -46,6 +46,18 @@ pub struct Difference<'a, D> {
 }
 
 impl<D> Results<D> {
+    /// The same results, with another description of each defect.
+    pub fn map<E>(&self, describe: impl Fn(&D) -> E) -> Results<E> {
+        let checks = self.checks.iter();
+        Results {
+            checks: checks
+                .map(|(id, it)| (id.clone(), it.map(&describe)))
+                .collect(),
+            omitted: self.omitted.clone(),
+            calls: self.calls.clone(),
+        }
+    }
+
     /// Whether the run has a result of every step that the other has one of.
     pub fn has_come_as_far_as(&self, other: &Self) -> bool {
         let mut steps = other.checks.keys().filter(|it| !it.is_incidental());

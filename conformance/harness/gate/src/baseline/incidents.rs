@@ -1,8 +1,28 @@
 //! The incidents of a changed build, as entries of its comparison with the baseline.
 
-use lookback_reporting::incidents::{Excuse, Group, IncidentKind};
+use lookback_reporting::incidents::{Excuse, Group, Incident, IncidentKind, Incidents};
 
 use super::{Entry, Standing};
+
+/// Gives incidents that stand [beside](Incidents::beside) a baseline their final excuses. `tried` has the standing and the evidence
+/// of each that was a suspect of the trial.
+pub fn after_trial(
+    mut incidents: Incidents,
+    tried: impl Fn(&Incident) -> Option<(Standing, String)>,
+) -> Incidents {
+    for incident in incidents.iter_mut() {
+        let is_open = matches!(incident.excuse, Some(Excuse::Baseline | Excuse::Unproven));
+        if is_open && let Some((standing, evidence)) = tried(incident) {
+            incident.excuse = match standing {
+                Standing::Worse => None,
+                Standing::Undecided => Some(Excuse::Unproven),
+                _ => Some(Excuse::Baseline),
+            };
+            incident.evidence = Some(evidence);
+        }
+    }
+    incidents
+}
 
 pub(super) fn entry(group: &Group<'_>) -> Entry {
     let summary = group.summary();
@@ -12,7 +32,8 @@ pub(super) fn entry(group: &Group<'_>) -> Entry {
         (_, Some(Excuse::Accepted | Excuse::Expectations)) => {
             Entry::new(Standing::Accepted, summary)
         }
-        (_, None) => Entry::new(Standing::Worse, summary).with("baseline", "never"),
+        (_, Some(Excuse::Unproven)) => Entry::new(Standing::Undecided, summary),
+        (_, None) => Entry::new(Standing::Worse, summary),
     };
     for (label, text) in group.facts() {
         entry = entry.with(label, text);
@@ -22,8 +43,6 @@ pub(super) fn entry(group: &Group<'_>) -> Entry {
 
 #[cfg(test)]
 mod tests {
-    use lookback_reporting::incidents::{Incident, Incidents};
-
     use super::*;
     use crate::baseline::Comparison;
     use crate::evidence::Evidence;
@@ -45,18 +64,24 @@ mod tests {
     }
 
     #[test]
-    fn an_incident_fails_a_gate_unless_the_baseline_has_its_like_and_is_always_shown() {
+    fn only_the_trial_makes_an_incident_worse_and_it_is_always_shown() {
         use IncidentKind::{Crash, FailedRestart, NotJudged, Unfinished};
-        for (of_change, of_baseline, status) in [
-            (Crash, &[][..], 1),
-            (Crash, &[Crash], 0),
-            (Crash, &[FailedRestart, Unfinished, NotJudged], 1),
-            (FailedRestart, &[], 1),
-            (Unfinished, &[], 1),
-            (Unfinished, &[Unfinished], 0),
-            (NotJudged, &[], 0),
+        use Standing::{Undecided, Unsteady, Worse};
+        for (of_change, of_baseline, standing, status) in [
+            (Crash, &[][..], None, 3),
+            (Crash, &[], Some(Undecided), 3),
+            (Crash, &[], Some(Worse), 1),
+            (Crash, &[Crash], None, 0),
+            (Crash, &[Crash], Some(Unsteady), 0),
+            (Crash, &[Crash], Some(Worse), 1),
+            (Crash, &[FailedRestart, Unfinished, NotJudged], None, 3),
+            (FailedRestart, &[], None, 3),
+            (Unfinished, &[], None, 3),
+            (Unfinished, &[Unfinished], None, 0),
+            (NotJudged, &[], None, 0),
         ] {
             let incidents = of_kinds(&[of_change; 2]).beside(&of_kinds(of_baseline));
+            let incidents = after_trial(incidents, |_| Some((standing?, String::new())));
             let summary = format!("{of_change:?} (2 times)");
             let evidence = evidence(incidents);
             assert_eq!(evidence.decide().status(), status, "{summary}");

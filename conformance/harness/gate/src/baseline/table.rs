@@ -95,6 +95,22 @@ impl<T, D> Checked<T, D> {
     };
 }
 
+impl<T: Copy, D> Checked<T, D> {
+    /// The same result, with another description of each defect.
+    pub fn map<E>(&self, describe: impl Fn(&D) -> E) -> Checked<T, E> {
+        let wrong = self.wrong.iter().map(|(address, it)| {
+            let (tier, row, defect) = (it.tier, it.row, describe(&it.defect));
+            (address.clone(), Wrong { tier, row, defect })
+        });
+        Checked {
+            wrong: wrong.collect(),
+            unchecked: self.unchecked.clone(),
+            admitted: self.admitted,
+            loss_of_job: self.loss_of_job,
+        }
+    }
+}
+
 impl<T: Copy + Ord, D> Checked<T, D> {
     /// Of several defects at one place, the first of the most severe tier is kept.
     pub fn add(&mut self, address: Address, row: Row, tier: T, defect: D) {

@@ -41,7 +41,7 @@ pub enum Charge {
 }
 
 impl Charge {
-    fn if_proven(self) -> Standing {
+    pub fn if_proven(self) -> Standing {
         match self {
             Self::NoVerdict => Standing::Undecided,
             _ => Standing::Worse,

@@ -16,6 +16,13 @@ const RECOVERY: &str = "explore --jobs 1 --seed 1 --shrink 0 --focus recovery --
 const SOAK: &str = "soak --seed 1 --seconds 5 --clients 1 --lacks pitr";
 const BENCH: &str = "bench --only GetItem --connections 1 --minutes 0.01";
 
+const UNPROVEN: &str = "unproven";
+
+/// The excuse of an incident that the change always has, and the baseline never. `bench` does not start a build again.
+fn excuse_of_regression(words: &str) -> Option<&'static str> {
+    (words == BENCH).then_some(UNPROVEN)
+}
+
 /// What a command has said of its service.
 struct Reports {
     status: Option<i32>,
@@ -57,6 +64,7 @@ impl Reports {
         assert!(words.contains(title), "{text}");
         assert!(self.junit.iter().all(|it| it.contains(title)), "{text}");
         assert_eq!(self.status == Some(1), excuse.is_none(), "{text}");
+        assert!(excuse != Some(UNPROVEN) || self.status == Some(3), "{text}");
     }
 }
 
@@ -91,14 +99,14 @@ fn a_crash_fails_every_command_although_it_never_comes_again() {
 
 #[test]
 #[cfg(unix)]
-fn an_abort_at_the_stop_fails_every_command_and_every_gate_unless_the_baseline_aborts_too() {
+fn an_abort_at_the_stop_fails_every_command_and_passes_no_gate_unless_the_baseline_aborts_too() {
     let [healthy, aborting] = &["protocol", "protocol aborts-at-the-stop"].map(service::command);
     std::thread::scope(|scope| {
         for words in [CHECK, ITEMS, SOAK, BENCH] {
             scope.spawn(move || {
                 for (baseline, excuse) in [
                     (&[][..], None),
-                    (&["--baseline-cmd", healthy], None),
+                    (&["--baseline-cmd", healthy], excuse_of_regression(words)),
                     (&["--baseline-cmd", aborting], Some("baseline")),
                 ] {
                     let options = [&["--start-cmd", aborting], baseline].concat();
@@ -123,7 +131,7 @@ fn a_crash_fails_a_comparison_of_speed_and_its_saved_report() {
 }
 
 #[test]
-fn a_crash_fails_every_gate_unless_the_baseline_crashes_too() {
+fn a_crash_is_worse_if_it_recurs_and_passes_only_if_the_baseline_crashes_too() {
     let healthy = service::command("protocol");
     let gates = [
         (CHECK, "CreateBackup"),
@@ -137,9 +145,11 @@ fn a_crash_fails_every_gate_unless_the_baseline_crashes_too() {
             scope.spawn(move || {
                 let traits = format!("protocol dies-of={operation}");
                 let (once, always) = (changing(&traits, "protocol"), service::command(&traits));
-                for (baseline, change, excuse) in
-                    [(healthy, &once, None), (&always, &always, Some("baseline"))]
-                {
+                for (baseline, change, excuse) in [
+                    (healthy, &once, Some(UNPROVEN)),
+                    (healthy, &always, excuse_of_regression(words)),
+                    (&always, &always, Some("baseline")),
+                ] {
                     let options = ["--baseline-cmd", baseline, "--start-cmd", change];
                     reports(tempdir().unwrap().path(), words, &options).assert_has("crash", excuse);
                 }
@@ -148,17 +158,34 @@ fn a_crash_fails_every_gate_unless_the_baseline_crashes_too() {
     });
 }
 
+#[test]
+fn equal_builds_pass_although_only_the_change_has_crashed_in_the_first_run() {
+    let folder = tempdir().unwrap();
+    let [baseline, change] = [("baseline", 0), ("change", 9)].map(|(file, deletion_count)| {
+        std::fs::write(folder.path().join(file), ".".repeat(deletion_count)).unwrap();
+        service::command(&format!("protocol dies-of-each-tenth-deletion={file}"))
+    });
+    let options = ["--baseline-cmd", &baseline, "--start-cmd", &change];
+    let reports = reports(folder.path(), CHECK, &options);
+    reports.assert_has("crash", Some("baseline"));
+    assert_eq!(reports.status, Some(0), "{}", reports.text);
+}
+
+/// A restart is tried before the first case, so a gate ends before it has anything that it could repeat.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stale_lock_fails_every_command_that_kills_its_service() {
     for words in [CHECK, RECOVERY] {
         let (service, _disk) = durable("").await;
         let (healthy, _other_disk) = durable("").await;
-        for baseline in [&[][..], &["--baseline-cmd", &healthy]] {
+        for (baseline, excuse) in [
+            (&[][..], None),
+            (&["--baseline-cmd", &healthy], Some(UNPROVEN)),
+        ] {
             let folder = tempdir().unwrap();
             let start = worn_out(&service, &folder, 1);
             let options = [&["--persistent", "--start-cmd", &start], baseline].concat();
             let reports = reports(folder.path(), words, &options);
-            reports.assert_has("failed-restart", None);
+            reports.assert_has("failed-restart", excuse);
             assert!(reports.text.contains("store is corrupt"));
         }
     }

@@ -169,6 +169,17 @@ async fn answer(front: Arc<Front>, mut head: Parts, mut body: Bytes) -> Response
         std::process::exit(7);
     }
     let mut traits = front.traits.split(' ');
+    if let Some(file) = traits.find_map(|it| it.strip_prefix("dies-of-each-tenth-deletion="))
+        && operation == "DeleteBackup"
+    {
+        // The file has a byte for each such request to any process of this build.
+        let mut counter = std::fs::OpenOptions::new().append(true).open(file).unwrap();
+        std::io::Write::write_all(&mut counter, b".").unwrap();
+        if counter.metadata().unwrap().len().is_multiple_of(10) {
+            std::process::exit(7);
+        }
+    }
+    let mut traits = front.traits.split(' ');
     if traits.any(|it| it.strip_prefix("freezes-at=") == Some(&operation)) {
         std::fs::write("frozen", "").unwrap();
         // This is the only thread of the runtime.

@@ -116,21 +116,19 @@ fn a_check_keeps_its_results_if_no_further_instance_starts() {
     );
 }
 
-/// Without a repetition, wrong items can be neither proven nor dismissed. A crash needs none.
+/// Without a repetition, neither wrong items nor a crash can be proven or dismissed.
 #[test]
 fn a_gate_keeps_its_comparison_if_no_repetition_starts() {
-    for (name, options, defect, status) in [
+    for (name, options, defect) in [
         (
             "check",
             "--jobs 1 --case restore/all-items",
             "empty-restores",
-            3,
         ),
         (
             "soak",
             "--seed 1 --seconds 5 --clients 1 --lacks pitr",
             "dies-of=CreateBackup",
-            1,
         ),
     ] {
         let folder = tempdir().unwrap();
@@ -139,7 +137,7 @@ fn a_gate_keeps_its_comparison_if_no_repetition_starts() {
         let mut command = program();
         command.args([name, "--baseline-cmd", &baseline, "--start-cmd", &change]);
         let ran = crate::program::run_to_end(command.args(options.split(' ')));
-        assert_ends_with(&ran, status, "a repetition is not judged");
+        assert_ends_with(&ran, 3, "a repetition is not judged");
     }
 }
 

@@ -3,8 +3,9 @@
 use std::cmp::Reverse;
 
 use lookback_command::counted;
-use lookback_gate::baseline::{Entry, Sides, Standing};
+use lookback_gate::baseline::{Entry, Sides, Standing, after_trial};
 use lookback_gate::evidence::{Coverage, Evidence};
+use lookback_reporting::incidents::Incidents;
 
 use super::{Defect, Shown, Subject, Suspect, Suspects};
 use crate::report::LIVE_TABLE;
@@ -84,6 +85,15 @@ impl Suspects {
         evidence
     }
 
+    /// The incidents of the change, each with its excuse unless it is worse than the baseline.
+    pub fn incidents(&self, of_change: Incidents, of_baseline: &Incidents) -> Incidents {
+        after_trial(of_change.beside(of_baseline), |incident| {
+            let subject = Subject::Cause(incident.cause());
+            let standing = self.trial.standing(&subject)?;
+            Some((standing, self.trial.evidence(&subject)))
+        })
+    }
+
     fn common_paths(&self) -> Vec<String> {
         let [baseline, change] = self.first.each_ref().map(Shown::routes);
         baseline.intersection(&change).cloned().collect()
@@ -116,6 +126,7 @@ impl Suspects {
     pub fn entries(&self) -> Vec<Entry> {
         let [baseline, change] = &self.first;
         let mut suspects = Vec::from_iter(&self.suspects);
+        suspects.retain(|(_, it)| it.defect.incident.is_none());
         suspects.sort_by_key(|(_, it)| Reverse(it.defect.is_grave));
         let mut entries = Vec::from_iter(suspects.into_iter().filter_map(|(subject, it)| {
             Some(it.entry(

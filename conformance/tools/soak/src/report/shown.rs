@@ -7,6 +7,7 @@ use lookback_checker::verdict::{Source, Violation};
 use lookback_client::{Request, capability};
 use lookback_gate::causes::not_offered;
 use lookback_gate::evidence::Coverage;
+use lookback_reporting::incidents::IncidentKind;
 use lookback_reporting::story::Story;
 use lookback_verdict::story::{Teller, title_of};
 use serde_json::Value;
@@ -47,9 +48,10 @@ pub(crate) struct Defect {
     pub example: String,
     /// The example as a story, if the history shows it.
     pub story: Option<Story>,
-    /// Whether it is wrong data or a crash.
+    /// Whether it is wrong data or an incident, such as a crash.
     pub is_grave: bool,
-    pub is_crash: bool,
+    /// Set if it is an incident of the service, which has an entry of its own.
+    pub incident: Option<IncidentKind>,
     /// Whether it is only that a feature is not offered.
     pub is_lack: bool,
     /// The paths and features without which a run cannot show it.
@@ -170,7 +172,7 @@ impl Sources<'_> {
             ),
             story: Some(story),
             is_grave: Harm::of(violation) == Harm::WrongData,
-            is_crash: false,
+            incident: None,
             is_lack: false,
             needs,
             hidden_by: hiding.map(|it| format!("{it}: {WRONG_ITEMS}")).collect(),
@@ -257,14 +259,14 @@ impl Report {
             };
             shown.add(not_offered(feature), lack);
         }
-        if let Some(outage) = &self.outage {
-            let crash = Defect {
-                example: outage.kind.to_string(),
+        for incident in self.incidents.iter().filter(|it| it.fails()) {
+            let defect = Defect {
+                example: incident.title.clone(),
                 is_grave: true,
-                is_crash: true,
+                incident: Some(incident.kind),
                 ..Defect::default()
             };
-            shown.add("service: crashed".to_owned(), crash);
+            shown.add(incident.cause(), defect);
         }
         shown.lacks_a_feature = !notes.lacks.is_empty();
         shown.unjudged.extend(Notes::lines(&notes.oddities));

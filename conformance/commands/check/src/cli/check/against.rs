@@ -1,35 +1,35 @@
-//! `check` beside a baseline: runs the selection on both builds, and then the turns that their trial asks for.
+//! `check` beside a baseline: runs the selection on both builds, and then the turns that the engine's [`Driver`] asks for.
 
 mod build;
 
-use std::collections::BTreeMap;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use futures::FutureExt as _;
 use futures::future::join_all;
-use lookback_cases::baseline::{CheckId, Examined};
+use lookback_cases::baseline::{CheckId, Examined, table_probe};
 use lookback_cases::case::Case;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_command::{
     Bar, CommandError, INTERRUPTED, Signals, counted, listen, print_diagnostic,
 };
-use lookback_gate::baseline::{Comparison, Scope, Standing};
-use lookback_reporting::incidents::{Excuse, IncidentLog, Incidents};
+use lookback_engine::baseline::{Driver, Job, Listing, Logs, Repeater, Rules, RunPair};
+use lookback_gate::baseline::{Comparison, Standing};
+use lookback_reporting::incidents::IncidentLog;
 use lookback_service::baseline::{creates_no_table, of_baseline};
-use tokio::sync::oneshot;
+use tokio::sync::{OnceCell, oneshot};
 
 use super::Check;
-use crate::check::Sighting;
-use crate::check::{BuildRun, Suspects, table_probe};
 use crate::cli::args::CheckArgs;
-use crate::report::against::conclude;
-use crate::report::against::name_of_cause;
+use crate::report::against::{CaseSighting, CaseSuspects, conclude, name_of_cause};
 use crate::report::{Judged, Outcome};
 use build::Build;
 
-/// How often a case runs again in which a time-out or a throttle has left the baseline without a verdict.
-const RETRIES: usize = 2;
+/// The results of some cases on the baseline, and those on the change.
+type BothResults = [Vec<CaseResult>; 2];
+
 /// Up to this many seconds, the cases of a turn run on one process.
 const SHORT_TURN_S: f64 = 10.0;
 
@@ -39,7 +39,8 @@ struct Builds<'a> {
     cases: Vec<&'a Case>,
     /// What each case has taken in the first run of the change.
     took_s: BTreeMap<String, f64>,
-    signals: Signals,
+    turns_max: OnceCell<usize>,
+    signals: RefCell<Signals>,
     started: Instant,
 }
 
@@ -72,18 +73,31 @@ fn differing_checks(runs: [&CaseResult; 2]) -> [Vec<CheckId>; 2] {
     })
 }
 
-impl Builds<'_> {
-    fn is_interrupted(&mut self) -> bool {
-        let has_signal = self.signals.next().now_or_never().is_some();
-        self.change.is_interrupted.update(|it| it || has_signal);
-        self.change.is_interrupted.get() || self.baseline.is_interrupted.get()
+/// Pairs the results of each case. A case may have run several times.
+fn paired([baseline, change]: BothResults) -> Vec<RunPair<Examined>> {
+    let mut of_baseline = BTreeMap::<String, Vec<CaseResult>>::new();
+    for result in baseline {
+        of_baseline
+            .entry(result.id.clone())
+            .or_default()
+            .push(result);
     }
+    let pairs = change.into_iter().filter_map(|result| {
+        Some(RunPair {
+            sample: result.id.clone(),
+            baseline: Examined::new(of_baseline.get_mut(&result.id)?.pop()?),
+            change: Examined::new(result),
+        })
+    });
+    pairs.collect()
+}
 
+impl Builds<'_> {
     /// The runs of a repetition, or `None` if a build has not started for it. The results so far still count then.
     fn unless_start_failed(
         &self,
-        runs: Result<[BuildRun; 2], CommandError>,
-    ) -> Result<Option<[BuildRun; 2]>, CommandError> {
+        runs: Result<BothResults, CommandError>,
+    ) -> Result<Option<BothResults>, CommandError> {
         match runs {
             Ok(runs) => Ok(Some(runs)),
             Err(error)
@@ -96,7 +110,7 @@ impl Builds<'_> {
         }
     }
 
-    async fn first_runs(&mut self) -> Result<[BuildRun; 2], CommandError> {
+    async fn first_runs(&mut self) -> Result<BothResults, CommandError> {
         let (has_ended, end) = oneshot::channel::<()>();
         let baseline = self
             .baseline
@@ -111,7 +125,6 @@ impl Builds<'_> {
         };
         let runs = both(baseline, change).await?;
         self.took_s = runs[1]
-            .results
             .iter()
             .map(|it| (it.id.clone(), it.took_s))
             .collect();
@@ -121,11 +134,11 @@ impl Builds<'_> {
     /// Finds out whose fault wrong bulk data is, which takes another run, only where the builds differ.
     async fn complete_blame(
         &self,
-        [baseline, change]: &mut [BuildRun; 2],
+        [baseline, change]: &mut BothResults,
     ) -> Result<(), CommandError> {
         let spare = |spares| [&self.baseline, &self.change].map(|it| it.spares_blame.set(spares));
         spare(false);
-        for (before, now) in baseline.results.iter_mut().zip(&mut change.results) {
+        for (before, now) in baseline.iter_mut().zip(change) {
             if let Some([of_baseline, of_change]) = self.results_with_blame(before, now).await? {
                 *before = of_baseline;
                 *now = of_change;
@@ -157,7 +170,7 @@ impl Builds<'_> {
         let Some(runs) = self.unless_start_failed(self.turn(&[&now.id]).await)? else {
             return Ok(None);
         };
-        let results = runs.map(|mut run| run.results.pop());
+        let results = runs.map(|mut run| run.pop());
         let [Some(of_baseline), Some(of_change)] = results else {
             return Ok(None);
         };
@@ -169,9 +182,9 @@ impl Builds<'_> {
     }
 
     /// Rejects a baseline that cannot create a table, beside which every change would pass.
-    async fn require_tables(&self, of_baseline: &BuildRun) -> Result<(), CommandError> {
-        let has_table = |run: &BuildRun| run.results.iter().any(|it| it.trail.has_created_table());
-        let Some(probe) = table_probe().filter(|_| !has_table(of_baseline)) else {
+    async fn require_tables(&self, of_baseline: &[CaseResult]) -> Result<(), CommandError> {
+        let has_table = of_baseline.iter().any(|it| it.trail.has_created_table());
+        let Some(probe) = table_probe().filter(|_| !has_table) else {
             return Ok(());
         };
         // The change gets the probe too, so that both have had the same work.
@@ -181,14 +194,11 @@ impl Builds<'_> {
             self.change.turn(&cases, true),
         )
         .await?;
-        let failed = run
-            .results
-            .into_iter()
-            .find(|it| !it.trail.has_created_table());
+        let failed = run.into_iter().find(|it| !it.trail.has_created_table());
         failed.map_or(Ok(()), |it| Err(creates_no_table(it)))
     }
 
-    async fn turn(&self, ids: &[impl AsRef<str>]) -> Result<[BuildRun; 2], CommandError> {
+    async fn turn(&self, ids: &[impl AsRef<str>]) -> Result<BothResults, CommandError> {
         let case = |id: &str| self.cases.iter().copied().find(|it| it.id == id);
         let cases = Vec::from_iter(ids.iter().filter_map(|id| case(id.as_ref())));
         let took_s: f64 = cases.iter().filter_map(|it| self.took_s.get(&it.id)).sum();
@@ -199,87 +209,74 @@ impl Builds<'_> {
         )
         .await
     }
+}
 
-    /// Runs turns side by side. With large tables they take minutes, and CI systems kill a job that is silent for too long.
-    async fn turns(
-        &self,
-        ids: &[Vec<impl AsRef<str>>],
-    ) -> Vec<Result<[BuildRun; 2], CommandError>> {
-        const WHERE: &str = "on each build";
-        let bar = Bar::new(ids.len() as u64, "repetitions", WHERE);
-        let counted = ids
-            .iter()
-            .map(|it| self.turn(it).inspect(|_| bar.advance(1, WHERE.to_owned())));
-        let runs = join_all(counted).await;
-        bar.finish();
-        runs
+impl Repeater<Examined> for Builds<'_> {
+    async fn turns_max(&self) -> usize {
+        let find_out = async || {
+            let (one, other) = tokio::join!(self.baseline.turns_max(), self.change.turns_max());
+            one.min(other)
+        };
+        *self.turns_max.get_or_init(find_out).await
     }
 
-    fn tell(&self, work: &str) {
+    /// Shows its progress, because turns with large tables take minutes, and CI systems kill a job that is silent for too long.
+    async fn repeat(
+        &self,
+        turns: &[Vec<Job>],
+    ) -> Result<Vec<Vec<RunPair<Examined>>>, CommandError> {
+        const WHERE: &str = "on each build";
+        let ids = BTreeSet::from_iter(turns.iter().flatten().map(|it| &it.sample));
         print_diagnostic(&format!(
-            "progress: {work}, {} s",
+            "progress: {} of {} {WHERE}, {} s",
+            counted(turns.len(), "repetition"),
+            counted(ids.len(), "case"),
             self.started.elapsed().as_secs()
         ));
+        let bar = &Bar::new(turns.len() as u64, "repetitions", WHERE);
+        let running = turns.iter().map(|jobs| async move {
+            let ids = Vec::from_iter(jobs.iter().map(|it| &it.sample));
+            let results = self.turn(&ids).await;
+            bar.advance(1, WHERE.to_owned());
+            Ok(self
+                .unless_start_failed(results)?
+                .map(paired)
+                .unwrap_or_default())
+        });
+        let pairs: Vec<Result<_, CommandError>> = join_all(running).await;
+        bar.finish();
+        pairs.into_iter().collect()
     }
 
-    /// Repeats cases until every suspect has its standing.
-    async fn decide(&mut self, suspects: &mut Suspects<'_>) -> Result<(), CommandError> {
-        for _ in 0..RETRIES {
-            let ids = suspects.unanswered_ids();
-            if !ids.is_empty() && !self.is_interrupted() {
-                self.tell(&format!(
-                    "again {} without a verdict on the baseline",
-                    counted(ids.len(), "case")
-                ));
-                for runs in self.turns(&[ids]).await {
-                    if let Some(runs) = self.unless_start_failed(runs)? {
-                        suspects.note_answers(runs);
-                    }
-                }
-            }
-        }
-        if suspects.trial.next_turns(1, true).is_empty() || self.is_interrupted() {
-            return Ok(());
-        }
-        let (one, other) = tokio::join!(self.baseline.turns_max(), self.change.turns_max());
-        while let turns @ [first, ..] = &suspects.trial.next_turns(one.min(other), true)[..]
-            && !self.is_interrupted()
-        {
-            let count = counted(first.suspects.len(), "difference");
-            let runs = match first.scope {
-                Scope::Alone => {
-                    self.tell(&format!(
-                        "{} of {count} on each build",
-                        counted(turns.len(), "repetition")
-                    ));
-                    let ids = Vec::from_iter(turns.iter().map(|it| suspects.ids_of(it)));
-                    self.turns(&ids).await
-                }
-                Scope::WholeRun => {
-                    self.tell(&format!(
-                        "the whole run again, for {count} that did not recur alone"
-                    ));
-                    let cases = &self.cases;
-                    vec![
-                        both(
-                            self.baseline.whole_run(cases, false),
-                            self.change.whole_run(cases, true),
-                        )
-                        .await,
-                    ]
-                }
-            };
-            for (turn, runs) in turns.iter().zip(runs) {
-                let Some(runs) = self.unless_start_failed(runs)? else {
-                    for suspect in &turn.suspects {
-                        suspects.trial.note(suspect, turn.scope, None);
-                    }
-                    continue;
-                };
-                suspects.note_turn(turn, runs);
-            }
-        }
-        Ok(())
+    /// Any case may have led to a failure, because their order varies.
+    async fn repeat_whole_run(
+        &self,
+        _suspected: &[&str],
+        on_pair: impl FnMut(RunPair<Examined>),
+    ) -> Result<bool, CommandError> {
+        print_diagnostic(&format!(
+            "progress: the whole run again, for what did not recur alone, {} s",
+            self.started.elapsed().as_secs()
+        ));
+        let results = both(
+            self.baseline.whole_run(&self.cases, false),
+            self.change.whole_run(&self.cases, true),
+        );
+        let Some(results) = self.unless_start_failed(results.await)? else {
+            return Ok(false);
+        };
+        paired(results).into_iter().for_each(on_pair);
+        Ok(true)
+    }
+
+    async fn stop(&self) {
+        tokio::join!(self.baseline.stop(), self.change.stop());
+    }
+
+    fn is_interrupted(&self) -> bool {
+        let has_signal = self.signals.borrow_mut().next().now_or_never().is_some();
+        self.change.is_interrupted.update(|it| it || has_signal);
+        self.change.is_interrupted.get() || self.baseline.is_interrupted.get()
     }
 }
 
@@ -290,7 +287,10 @@ impl Check<'_> {
         let compared = match Box::pin(self.compare(&baseline_log)).await {
             Ok(Some(compared)) => compared,
             Ok(None) => return Ok(INTERRUPTED),
-            Err(error) => return self.end_early(error, self.incidents_beside(&baseline_log)),
+            Err(error) => {
+                let incidents = self.incidents.incidents().accepting(&self.accepted());
+                return self.end_early(error, incidents.beside(&baseline_log.incidents()));
+            }
         };
         let Compared {
             comparison,
@@ -308,15 +308,9 @@ impl Check<'_> {
         Ok(outcome.status)
     }
 
-    /// The incidents of the change, excused by those of the baseline and by `--accept`.
-    fn incidents_beside(&self, baseline_log: &IncidentLog) -> Incidents {
-        let incidents = self.incidents.incidents().beside(&baseline_log.incidents());
-        incidents.excused(Excuse::Accepted, |incident| {
-            self.args
-                .accept
-                .iter()
-                .any(|id| incident.cases.contains(id))
-        })
+    /// The names of `--accept`.
+    fn accepted(&self) -> BTreeSet<String> {
+        self.args.accept.iter().cloned().collect()
     }
 
     /// Runs both builds until they are compared. `None` after a signal.
@@ -354,24 +348,39 @@ impl Check<'_> {
             change,
             cases,
             took_s: BTreeMap::new(),
-            signals,
+            turns_max: OnceCell::new(),
+            signals: RefCell::new(signals),
             started,
         };
-        let mut runs = builds.first_runs().await?;
+        let mut results = builds.first_runs().await?;
         if !builds.is_interrupted() {
-            builds.require_tables(&runs[0]).await?;
-            Box::pin(builds.complete_blame(&mut runs)).await?;
+            builds.require_tables(&results[0]).await?;
+            Box::pin(builds.complete_blame(&mut results)).await?;
         }
-        let results = runs.each_ref().map(|it| it.results.clone());
-        let name_of = |it: &Sighting<'_>| name_of_cause(self.corpus, it);
-        let mut suspects = Suspects::new(args.tier(), &args.accept, &name_of, runs);
-        Box::pin(builds.decide(&mut suspects)).await?;
+        let corpus = self.corpus;
+        let name_of = |it: &CaseSighting<'_>| name_of_cause(corpus, it);
+        let driver = Driver::new(Rules {
+            tier: args.tier(),
+            accepted: self.accepted(),
+            name_of: &name_of,
+            listing: Listing::All,
+        });
+        for pair in paired(results.clone()) {
+            driver.add(pair);
+        }
+        let logs = Logs {
+            baseline: baseline_log,
+            change: &self.incidents,
+        };
+        let no_search = std::future::ready(Ok(()));
+        Box::pin(driver.decide_beside(&builds, no_search)).await?;
+        Box::pin(driver.decide_incidents(&builds, logs)).await?;
         if builds.is_interrupted() {
             print_diagnostic("interrupted: the builds are not compared");
             return Ok(None);
         }
 
-        tokio::join!(builds.baseline.setup.stop(), builds.change.setup.stop());
+        let suspects = driver.suspects();
         let took_s = started.elapsed().as_secs_f64();
         let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
         let mut comparison = Comparison {
@@ -382,8 +391,6 @@ impl Check<'_> {
         };
         let setup = Some(&builds.change.setup);
         let reports = (results.each_ref()).map(|it| self.report_of(it, setup, took_s));
-        let incidents = self.incidents_beside(baseline_log);
-        let incidents = suspects.with_accepted_causes(incidents);
         let evidence = |report: &Judged| {
             let mut evidence = args.evidence(self.selection, self.corpus, report, &results[1]);
             let mut verdicts = report.cases.iter().map(|it| it.verdict);
@@ -399,7 +406,7 @@ impl Check<'_> {
             self.corpus,
             reports,
             &command,
-            incidents,
+            suspects.incidents(logs),
             &mut comparison,
             evidence,
         );
@@ -412,20 +419,15 @@ impl Check<'_> {
     }
 
     /// A name may come from a commit that cannot be changed any more, so it is no error.
-    fn warn_of_needless_accepts(&self, suspects: &Suspects<'_>) {
+    fn warn_of_needless_accepts(&self, suspects: &CaseSuspects<'_>) {
         let sightings = suspects.sightings();
         for id in &self.args.accept {
             let is_worse = sightings.iter().any(|it| {
                 it.standing == Standing::Accepted && suspects.accepting_names(it).contains(&id)
             });
-            let mut firsts = suspects.cases().filter_map(<[_]>::first);
-            let why = match firsts.find(|[_, change]| change.run.id == *id) {
-                _ if is_worse => continue,
-                Some([baseline, change])
-                    if change.is_behind(baseline) || baseline.is_indeterminate() =>
-                {
-                    continue;
-                }
+            let why = match suspects.pairs_of(id).first() {
+                _ if is_worse || suspects.early_end(id).is_some() => continue,
+                Some(first) if first.baseline.is_indeterminate() => continue,
                 Some(_) => "that case has not got worse",
                 None => {
                     "no such case has run, and no entry has that name; give it as the report prints it"

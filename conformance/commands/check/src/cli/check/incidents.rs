@@ -25,14 +25,14 @@ impl Check<'_> {
         })
     }
 
-    /// Ends a run that `error` has stopped before it had results. If `incidents` may be the reason, the service has failed, and
-    /// the reports say so.
+    /// Ends a run that `error` has stopped before it had results. If `incidents` may be the reason, the reports
+    /// show them.
     pub(super) fn end_early(
         &self,
         error: CommandError,
         incidents: Incidents,
     ) -> Result<u8, CommandError> {
-        if !incidents.fail_run() {
+        if !incidents.prevent_pass() {
             return Err(error);
         }
         print_diagnostic(&format!("ended early: {error}"));

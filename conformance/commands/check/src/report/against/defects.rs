@@ -13,9 +13,8 @@ use lookback_cases::{story, words};
 use lookback_command::counted;
 use lookback_gate::baseline::{Entry, Sides, Standing};
 
-use super::Sources;
 use super::sides::{self, SHOWN_CHARS_MAX};
-use crate::check::Sighting;
+use super::{CaseSighting, Sources};
 
 /// The length limit of a message in a title, in characters.
 const TITLE_MESSAGE_CHARS_MAX: usize = 120;
@@ -23,20 +22,20 @@ const TITLE_MESSAGE_CHARS_MAX: usize = 120;
 const STEPS_MAX: usize = 3;
 
 /// The name by which `--accept` covers all differences with the cause of this one.
-pub fn name_of_cause(corpus: &Corpus, sighting: &Sighting<'_>) -> Option<String> {
+pub fn name_of_cause(corpus: &Corpus, sighting: &CaseSighting<'_>) -> Option<String> {
     Some(Example::of(corpus, sighting)?.cause().name())
 }
 
 struct Example<'a> {
-    sighting: &'a Sighting<'a>,
+    sighting: &'a CaseSighting<'a>,
     case: &'a Case,
     finding: Finding,
 }
 
 impl<'a> Example<'a> {
-    fn of(corpus: &'a Corpus, sighting: &'a Sighting<'a>) -> Option<Self> {
+    fn of(corpus: &'a Corpus, sighting: &'a CaseSighting<'a>) -> Option<Self> {
         Some(Self {
-            case: corpus.cases.iter().find(|it| it.id == sighting.case_id())?,
+            case: corpus.cases.iter().find(|it| it.id == sighting.sample)?,
             finding: sighting.difference.defects.first()?.example(),
             sighting,
         })
@@ -44,7 +43,7 @@ impl<'a> Example<'a> {
 
     /// The message with which the other build rejects the invalid request that this one accepts.
     fn lost_check(&self) -> Option<String> {
-        let [_, other] = self.sighting.sides();
+        let other = self.sighting.other;
         let exchange = other.run.trail.exchanges.get(&self.finding.step.position)?;
         let ((status, _), body) = (exchange.response.as_ref()?, exchange.json()?);
         let message = body
@@ -219,8 +218,11 @@ impl Sources<'_> {
                 entry
                     .facts
                     .extend(others.map(|it| it.outline(&first.case.id)));
-                let needs_all =
-                    |it: &Example<'_>| self.suspects.trial.needs_whole_run(&it.sighting.suspect());
+                let needs_all = |it: &Example<'_>| {
+                    self.suspects
+                        .trial()
+                        .needs_whole_run(&it.sighting.suspect())
+                };
                 if standing <= Standing::Undecided && (erratic.contains(&cause) || needs_all(first))
                 {
                     entry.repeat = Some(command.to_owned());
@@ -277,7 +279,7 @@ impl Sources<'_> {
         let rule = rule_of_finding(finding, &[example.case.clause()]);
         let clause = rule.and_then(|it| self.corpus.clauses.get(it));
         let request = sides::request(sighting, finding);
-        let run = &sighting.sides()[0].run;
+        let run = &sighting.wrong.run;
         let printed = run.failure.as_ref().and_then(|it| it.first());
         let printed = printed.filter(|it| {
             it.step == finding.step && finding.got.reply().is_some_and(|it| it.status >= 500)
@@ -291,7 +293,7 @@ impl Sources<'_> {
         // The insight may be about a defect that the other build has too.
         let is_alone = sighting.difference.other.is_none_or(|it| !it.is_wrong());
         let why = words::insight(finding).filter(|_| is_alone && words::names_cause(finding));
-        let (trial, suspect) = (&self.suspects.trial, sighting.suspect());
+        let (trial, suspect) = (self.suspects.trial(), sighting.suspect());
         let facts = [
             ("step", Some(steps.join("\n"))),
             (

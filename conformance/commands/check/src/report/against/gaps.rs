@@ -1,16 +1,17 @@
-//! The entries about what could not be compared, and about crashes.
+//! The entries about what could not be compared.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_cases::baseline::Examined;
 use lookback_cases::case::Case;
 use lookback_cases::finding::{RecoveryPath, mask_volatile};
 use lookback_cases::program::Action;
 use lookback_cases::run::Verdict;
 use lookback_command::counted;
+use lookback_engine::baseline::{RunPair, Suspect};
 use lookback_gate::baseline::{Entry, Standing};
 
 use super::Sources;
-use crate::check::{Pair, Sighting, Suspect};
 use crate::report::paths::coverage::has_only_right_data;
 
 /// How many reasons the entry about unreached steps gives.
@@ -28,13 +29,12 @@ fn step_count(steps: &[Action]) -> usize {
 impl Sources<'_> {
     pub(super) fn gaps(&self, command: &str) -> Vec<Entry> {
         let by_id = BTreeMap::from_iter(self.corpus.cases.iter().map(|it| (&it.id, it)));
-        let cases = self.suspects.cases().filter_map(|pairs| {
-            let case = by_id.get(&pairs.first()?[1].run.id)?;
+        let cases = self.suspects.samples().filter_map(|pairs| {
+            let case = by_id.get(&pairs.first()?.sample)?;
             case.unspecified.is_none().then_some((*case, pairs))
         });
         let cases = Vec::from_iter(cases);
         let mut entries = self.unfinished(&cases, command);
-        entries.extend(self.crashes(command));
         entries.extend(self.untried_paths());
 
         entries.extend(unreached(&cases));
@@ -46,17 +46,11 @@ impl Sources<'_> {
         entries
     }
 
-    fn unfinished(&self, cases: &[(&Case, &[Pair])], command: &str) -> Vec<Entry> {
-        let (trial, mut groups) = (&self.suspects.trial, BTreeMap::<_, Vec<_>>::new());
-        for (case, [baseline, change]) in cases.iter().filter_map(|it| Some((it.0, it.1.first()?)))
-        {
-            let suspect = Suspect::Unfinished(case.id.clone());
-            let standing = match self.suspects.is_accepted(&case.id) {
-                true => change.is_behind(baseline).then_some(Standing::Accepted),
-                false => trial.standing(&suspect),
-            };
-            if let Some(standing) = standing {
-                let ids = groups.entry((standing, mask_volatile(&change.why_ended())));
+    fn unfinished(&self, cases: &[(&Case, &[RunPair<Examined>])], command: &str) -> Vec<Entry> {
+        let (trial, mut groups) = (self.suspects.trial(), BTreeMap::<_, Vec<_>>::new());
+        for (case, pairs) in cases {
+            if let Some((standing, first)) = self.suspects.early_end(&case.id).zip(pairs.first()) {
+                let ids = groups.entry((standing, mask_volatile(&first.change.why_ended())));
                 ids.or_default().push(case.id.clone());
             }
         }
@@ -66,7 +60,7 @@ impl Sources<'_> {
             if let Some(suspect) = ids
                 .first()
                 .cloned()
-                .map(Suspect::Unfinished)
+                .map(Suspect::EarlyEnd)
                 .filter(|it| trial.has(it))
             {
                 entry.repeat = trial.needs_whole_run(&suspect).then(|| command.to_owned());
@@ -83,8 +77,8 @@ impl Sources<'_> {
     /// The paths on which the change has wrong items, where the baseline has no result to compare. The baseline may well get
     /// them right: it was never asked for that path, or all that has come back on it is right.
     fn untried_paths(&self) -> Vec<Entry> {
-        let pairs = self.suspects.cases().flatten();
-        let baseline = Vec::from_iter(pairs.map(|it| &it[0].run.trail.calls));
+        let pairs = self.suspects.samples().flatten();
+        let baseline = Vec::from_iter(pairs.map(|it| &it.baseline.run.trail.calls));
         let is_tried = |path: RecoveryPath| {
             let mut operations = path.subject().operations.iter();
             operations.any(|it| baseline.iter().any(|calls| calls.has_sent(it)))
@@ -93,8 +87,10 @@ impl Sources<'_> {
             |path| !is_tried(path) || has_only_right_data(self.corpus, self.of_baseline, path);
         let mut untried = BTreeMap::<_, BTreeSet<_>>::new();
         for sighting in self.suspects.sightings() {
-            let id = sighting.case_id();
-            if sighting.standing == Standing::NewlyVisible && !self.suspects.is_accepted(id) {
+            let id = sighting.sample;
+            if sighting.standing == Standing::NewlyVisible
+                && !self.suspects.rules.accepted.contains(id)
+            {
                 let findings = sighting.difference.defects.iter().map(|it| &it.finding);
                 let wrong = findings.filter(|it| it.shows_wrong_items());
                 let paths = wrong.filter_map(|it| it.recovery_path());
@@ -116,50 +112,21 @@ impl Sources<'_> {
         });
         entries.collect()
     }
-
-    fn crashes(&self, command: &str) -> Option<Entry> {
-        let (trial, [baseline, change]) = (&self.suspects.trial, self.suspects.crash_counts);
-        let is_red_crash = |it: &Sighting<'_>| it.standing == Standing::Worse && it.is_crash();
-        // That entry names the request.
-        if trial.has(&Suspect::Crashes) && self.suspects.sightings().iter().any(is_red_crash) {
-            return None;
-        }
-        // An incident that the baseline never has needs no trial, and has an entry of its own.
-        let mut incidents = self.incidents.iter();
-        if incidents.any(|it| it.is_outage() && it.excuse.is_none()) {
-            return None;
-        }
-        let entry = Entry {
-            repeat: Some(command.to_owned()),
-            ..Entry::new(
-                trial.standing(&Suspect::Crashes)?,
-                "the service crashes more often",
-            )
-        };
-        let counts = format!(
-            "{} on the change, and {baseline} on the baseline",
-            counted(change, "time")
-        );
-        let entry = entry
-            .with("crashed", counts)
-            .with("evidence", trial.evidence(&Suspect::Crashes));
-        Some(self.listed(entry, Vec::new()))
-    }
 }
 
 /// Counts the steps that neither build has reached.
-fn unreached(cases: &[(&Case, &[Pair])]) -> Option<Entry> {
+fn unreached(cases: &[(&Case, &[RunPair<Examined>])]) -> Option<Entry> {
     let (mut reasons, mut total) = (BTreeMap::<_, Vec<_>>::new(), 0);
     for (case, pairs) in cases {
-        let runs = || pairs.iter().flatten();
-        let checks = runs().flat_map(|it| it.results.checks.keys());
+        let runs = pairs.iter().flat_map(|it| [&it.baseline, &it.change]);
+        let checks = runs.flat_map(|it| it.results.checks.keys());
         let steps = checks.filter(|it| !it.is_incidental() && !it.position.is_empty());
         let reached = BTreeSet::from_iter(steps.map(|it| &it.position));
         let count = step_count(&case.steps).saturating_sub(reached.len());
-        if let Some([_, change]) = pairs.first().filter(|_| count > 0) {
+        if let Some(first) = pairs.first().filter(|_| count > 0) {
             total += count;
             reasons
-                .entry(mask_volatile(&change.why_ended()))
+                .entry(mask_volatile(&first.change.why_ended()))
                 .or_default()
                 .push(&case.id);
         }

@@ -1,6 +1,6 @@
 //! Words one difference between two builds for the report of `check`: the request, and what each build has returned.
 //!
-//! A [`Sighting`] is such a difference, with the runs of both builds. One of them has the defect, of which a [`Finding`] is an example.
+//! A [`CaseSighting`] is such a difference, with the runs of both builds. One of them has the defect, of which a [`Finding`] is an example.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use lookback_cases::words;
 use lookback_command::counted;
 use serde_json::Value;
 
-use crate::check::Sighting;
+use super::CaseSighting;
 
 /// The length limit of a request or a response, in characters.
 pub(super) const SHOWN_CHARS_MAX: usize = 420;
@@ -22,9 +22,8 @@ fn request_text(exchange: &Exchange) -> String {
 }
 
 /// The request to show for a finding.
-pub(super) fn request(sighting: &Sighting<'_>, finding: &Finding) -> Option<String> {
-    let [with_defect, _other] = sighting.sides();
-    let trail = &with_defect.run.trail;
+pub(super) fn request(sighting: &CaseSighting<'_>, finding: &Finding) -> Option<String> {
+    let trail = &sighting.wrong.run.trail;
     let request = request_that_started_job(trail, finding)
         .or_else(|| finding.request.clone())
         .or_else(|| request_of_step(trail, &finding.step.position))?;
@@ -49,7 +48,7 @@ fn request_of_step(trail: &Trail, position: &str) -> Option<String> {
 }
 
 /// What the build with the defect has returned, and in how many more items or places only this build is wrong.
-pub(super) fn wrong(sighting: &Sighting<'_>, finding: &Finding) -> String {
+pub(super) fn wrong(sighting: &CaseSighting<'_>, finding: &Finding) -> String {
     if let Some(error) = lookback_cases::story::error_of_creation(finding) {
         return error;
     }
@@ -65,8 +64,8 @@ pub(super) fn wrong(sighting: &Sighting<'_>, finding: &Finding) -> String {
 }
 
 /// What the other build has returned in the same place.
-pub(super) fn other(sighting: &Sighting<'_>, finding: &Finding) -> String {
-    let [_with_defect, other_run] = sighting.sides();
+pub(super) fn other(sighting: &CaseSighting<'_>, finding: &Finding) -> String {
+    let other_run = sighting.other;
     let Some(other_result) = sighting.difference.other else {
         return format!("not reached: {}", other_run.why_ended());
     };

@@ -5,14 +5,13 @@ use std::sync::Arc;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::run::{Options, Policy, Shared};
+use lookback_cases::run::{CaseResult, Options, Policy, Shared};
 use lookback_command::{CommandError, listen};
 use lookback_launch::started::{Instance, Launcher};
 use lookback_reporting::incidents::IncidentLog;
 use lookback_service::setup::TargetSetup;
 use tokio::sync::Semaphore;
 
-use crate::check::BuildRun;
 use crate::cli::args::CheckArgs;
 use crate::cli::check::execute::Watch;
 use crate::cli::check::{Check, execute};
@@ -89,7 +88,7 @@ impl<'a> Build<'a> {
         &self,
         cases: &[&Case],
         shows_progress: bool,
-    ) -> Result<BuildRun, CommandError> {
+    ) -> Result<Vec<CaseResult>, CommandError> {
         self.run(
             &self.args,
             &self.setup,
@@ -105,7 +104,7 @@ impl<'a> Build<'a> {
         &self,
         cases: &[&Case],
         shows_progress: bool,
-    ) -> Result<BuildRun, CommandError> {
+    ) -> Result<Vec<CaseResult>, CommandError> {
         let renewed = self.renewed().await?;
         let setup = renewed.as_ref().unwrap_or(&self.setup);
         self.run(&self.args, setup, cases, None, shows_progress)
@@ -113,7 +112,11 @@ impl<'a> Build<'a> {
     }
 
     /// Runs the cases of a turn. `is_short` says that they do not repay the start of a second process.
-    pub async fn turn(&self, cases: &[&Case], is_short: bool) -> Result<BuildRun, CommandError> {
+    pub async fn turn(
+        &self,
+        cases: &[&Case],
+        is_short: bool,
+    ) -> Result<Vec<CaseResult>, CommandError> {
         let (renewed, mut args) = (self.renewed().await?, self.args.clone());
         if is_short && self.setup.description.movable_clock {
             args.jobs = Some(1);
@@ -148,7 +151,7 @@ impl<'a> Build<'a> {
         cases: &[&Case],
         shared: Option<&Arc<Shared>>,
         shows_progress: bool,
-    ) -> Result<BuildRun, CommandError> {
+    ) -> Result<Vec<CaseResult>, CommandError> {
         let options = args.options_without_reruns(self.corpus, setup)?;
         let options = Options {
             shared: shared.cloned().unwrap_or(options.shared),
@@ -158,7 +161,6 @@ impl<'a> Build<'a> {
             },
             ..options
         };
-        let first_incident = setup.incidents.next_position();
         let progress = Progress::of(shows_progress.then_some("cases"), cases.len(), &options);
         let (watch, signals) = (Watch::of(progress), (listen()?, listen()?));
         let (results, completion) = Box::pin(execute::run_cases(
@@ -170,12 +172,12 @@ impl<'a> Build<'a> {
         if let Some((_, instance)) = &setup.started {
             instance.stop().await;
         }
-        Ok(BuildRun {
-            results,
-            crash_count: setup
-                .incidents
-                .incidents_from(first_incident)
-                .outage_count(),
-        })
+        Ok(results)
+    }
+
+    /// Stops all its processes. A later turn starts new ones.
+    pub async fn stop(&self) {
+        self.spares.borrow_mut().clear();
+        self.setup.stop().await;
     }
 }

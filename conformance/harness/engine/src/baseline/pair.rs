@@ -1,0 +1,154 @@
+//! The runs of one sample on both builds, and how they differ.
+
+use lookback_cases::baseline::{CheckId, Defect, Difference, Examined, Results};
+use lookback_cases::finding::{Harm, StepKind, Tier};
+use lookback_gate::baseline::Standing;
+
+use super::Suspect;
+
+/// One run of a sample on one build.
+pub trait SampleRun: Clone {
+    /// One thing that a run gets wrong.
+    type Defect;
+
+    fn results(&self) -> &Results<Self::Defect>;
+
+    /// Whether it has ended without a verdict, and lacks results that `other` has.
+    fn is_behind(&self, other: &Self) -> bool;
+
+    /// Whether a time-out, a throttle or the like has kept it from results.
+    fn was_unavailable(&self) -> bool;
+
+    fn took_s(&self) -> f64;
+
+    /// The index of the step that shows the defect, if it is one step.
+    fn step_of(defect: &Self::Defect) -> Option<usize>;
+
+    fn is_crash(defect: &Self::Defect) -> bool;
+}
+
+impl SampleRun for Examined {
+    type Defect = Defect;
+
+    fn results(&self) -> &Results<Defect> {
+        &self.results
+    }
+
+    fn is_behind(&self, other: &Self) -> bool {
+        Examined::is_behind(self, other)
+    }
+
+    fn was_unavailable(&self) -> bool {
+        Examined::was_unavailable(self)
+    }
+
+    fn took_s(&self) -> f64 {
+        self.run.took_s
+    }
+
+    fn step_of(defect: &Defect) -> Option<usize> {
+        defect.finding.step.index
+    }
+
+    fn is_crash(defect: &Defect) -> bool {
+        let finding = &defect.finding;
+        matches!(finding.step.kind, StepKind::Crash(_))
+            || finding.harm().is_some_and(Harm::is_outage)
+    }
+}
+
+/// A run of one sample on each build.
+pub struct RunPair<R> {
+    /// The id of the sample, which no other sample of the comparison has.
+    pub sample: String,
+    pub baseline: R,
+    pub change: R,
+}
+
+impl<R: SampleRun> RunPair<R> {
+    /// Whether both builds have made this check.
+    pub(super) fn compares(&self, check: &CheckId) -> bool {
+        let baseline = self.baseline.results();
+        baseline.is_comparable(check, self.change.results())
+    }
+
+    /// The checks that either build has made.
+    pub(super) fn checks(&self) -> impl Iterator<Item = &CheckId> {
+        let of_baseline = self.baseline.results().checks.keys();
+        of_baseline.chain(self.change.results().checks.keys())
+    }
+
+    /// What the change gets wrong and the baseline does not, in `tier` or a more severe one.
+    pub fn defects_of_change(&self, tier: Tier) -> Vec<Sighting<'_, R>> {
+        let change = self.change.results();
+        let differences = change.differences(self.baseline.results(), tier);
+        let sightings = differences.into_iter().map(|difference| Sighting {
+            sample: &self.sample,
+            standing: difference.standing,
+            wrong: &self.change,
+            other: &self.baseline,
+            difference,
+        });
+        sightings.collect()
+    }
+
+    /// The defects of the change that are worse than the baseline's results, as far as this one pair can tell.
+    pub fn worse(&self, tier: Tier) -> Vec<Sighting<'_, R>> {
+        let mut sightings = self.defects_of_change(tier);
+        sightings.retain(|it| it.standing == Standing::Worse);
+        sightings
+    }
+
+    /// The results in which the baseline is the worse build.
+    pub(super) fn repairs(&self, tier: Tier) -> Vec<Sighting<'_, R>> {
+        let baseline = self.baseline.results();
+        let differences = baseline.worse_than(self.change.results(), tier);
+        let sightings = differences.into_iter().map(|difference| Sighting {
+            sample: &self.sample,
+            standing: Standing::Better,
+            wrong: &self.baseline,
+            other: &self.change,
+            difference,
+        });
+        sightings.collect()
+    }
+
+    /// Whether the change has a defect in a check that chance may have kept the baseline from making.
+    pub(super) fn lacks_baseline(&self, tier: Tier) -> bool {
+        let is_uncompared = |sighting: &Sighting<'_, R>| sighting.difference.other.is_none();
+        self.baseline.was_unavailable() && self.defects_of_change(tier).iter().any(is_uncompared)
+    }
+}
+
+/// A difference between the builds in one check.
+pub struct Sighting<'a, R: SampleRun> {
+    pub sample: &'a str,
+    pub standing: Standing,
+    /// The run that has the defect: that of the change, unless the standing is `Better`.
+    pub wrong: &'a R,
+    pub other: &'a R,
+    pub difference: Difference<'a, R::Defect>,
+}
+
+impl<R: SampleRun> Sighting<'_, R> {
+    pub fn is_crash(&self) -> bool {
+        self.difference.defects.iter().any(|it| R::is_crash(it))
+    }
+
+    /// Whether it is wrong data or a crash, of which the other build has no result.
+    pub fn is_grave_and_uncompared(&self) -> bool {
+        self.difference.other.is_none() && (self.difference.tier == Tier::Data || self.is_crash())
+    }
+
+    pub fn suspect(&self) -> Suspect {
+        Suspect::Check(self.sample.to_owned(), self.difference.id.clone())
+    }
+
+    /// The last step that a repetition needs. `None` if it needs them all, because the check is made along the way.
+    pub fn last_step(&self) -> Option<usize> {
+        if self.difference.id.is_incidental() {
+            return None;
+        }
+        R::step_of(self.difference.defects.first()?)
+    }
+}

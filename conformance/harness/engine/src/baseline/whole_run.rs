@@ -1,0 +1,88 @@
+//! Measures a repetition of the whole run, for the suspects that did not recur alone.
+//!
+//! A service that wears out fails in other samples each time, so every new defect counts that is at least as severe as the suspect.
+//! Each build is measured against the first runs. Against each other, one of two equal builds would be the only wrong one in every
+//! second turn, and the trial counts on at most one in four.
+
+use lookback_cases::baseline::Results;
+use lookback_cases::finding::Tier;
+use lookback_gate::baseline::{Badness, Scope, Standing, Turn};
+
+use super::{RunPair, SampleRun, Sighting, Suspect, Suspects};
+
+/// What is new in a repetition of the whole run.
+#[derive(Default)]
+pub(super) struct WholeRun {
+    baseline: Tally,
+    change: Tally,
+}
+
+#[derive(Default)]
+struct Tally {
+    /// The tier of each wrong check.
+    tiers: Vec<Tier>,
+    early_end_count: usize,
+}
+
+impl Tally {
+    /// `tier` is that of a suspect, and `None` for an early end.
+    fn badness(&self, tier: Option<Tier>) -> Badness {
+        Badness::of_count(match tier {
+            // Tiers are ordered from the most severe.
+            Some(tier) => self.tiers.iter().filter(|it| **it <= tier).count(),
+            None => self.early_end_count,
+        })
+    }
+}
+
+impl<R: SampleRun> Suspects<'_, R> {
+    pub(super) fn count_in(&self, whole: &mut WholeRun, pair: &RunPair<R>) {
+        let (baseline, change) = (&pair.baseline, &pair.change);
+        self.count(&mut whole.baseline, &pair.sample, baseline, change);
+        self.count(&mut whole.change, &pair.sample, change, baseline);
+    }
+
+    fn count(&self, tally: &mut Tally, sample: &str, run: &R, of_other_build: &R) {
+        let first = self.pairs_of(sample).first().map(|it| &it.baseline);
+        let (results, no_results) = (run.results(), Results::default());
+        let differences = match first {
+            Some(first) => results.worse_than(first.results(), self.rules.tier),
+            // Of a forgotten sample, only its defects are known.
+            None => results.differences(&no_results, self.rules.tier),
+        };
+        let other = first.unwrap_or(of_other_build);
+        for difference in differences {
+            let sighting = Sighting {
+                sample,
+                standing: Standing::Worse,
+                wrong: run,
+                other,
+                difference,
+            };
+            if self.is_unexplained(&sighting.suspect()) && !self.accepts(&sighting) {
+                tally.tiers.push(sighting.difference.tier);
+            }
+        }
+        if run.is_behind(other)
+            && self.is_unexplained(&Suspect::EarlyEnd(sample.to_owned()))
+            && !self.accepts_early_end(sample)
+        {
+            tally.early_end_count += 1;
+        }
+    }
+
+    /// Whether a result is neither known from the first runs, nor tried alone.
+    fn is_unexplained(&self, result: &Suspect) -> bool {
+        let is_tried_alone = self.queue.has(result) && !self.trial().needs_whole_run(result);
+        !is_tried_alone && !self.forgotten_defects.contains(result)
+    }
+
+    /// Tells the trial the result of a turn. `whole` is `None` if that was not judged.
+    pub(super) fn note_whole_run(&mut self, turn: &Turn<Suspect>, whole: Option<&WholeRun>) {
+        for suspect in &turn.suspects {
+            let tier = self.queue.tier(suspect);
+            let both = whole.map(|it| [it.baseline.badness(tier), it.change.badness(tier)]);
+            self.queue.trial.note(suspect, Scope::WholeRun, both);
+        }
+    }
+}
