@@ -5,6 +5,7 @@
 
 mod batch;
 pub(crate) mod pages;
+pub(crate) mod patience;
 pub(crate) mod recovery;
 pub mod side;
 

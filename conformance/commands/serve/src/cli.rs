@@ -30,6 +30,17 @@ pub enum ThrottlingMode {
     Observed,
 }
 
+impl ThrottlingMode {
+    /// The model's setting for this mode.
+    pub fn throttling(self) -> Throttling {
+        match self {
+            Self::Off => Throttling::Off,
+            Self::Documented => Throttling::Documented,
+            Self::Observed => Throttling::Observed,
+        }
+    }
+}
+
 /// Help text after the options.
 const AFTER_HELP: &str = "\
 Everything is in memory, and gone when the server stops; only buckets under --s3 file:DIR stay. With point-in-time recovery \
@@ -152,14 +163,9 @@ impl Args {
             choices.exact_restore_us = i64::from(restore_ms) * 1_000;
             choices.typical_restore_us = i64::from(restore_ms) * 1_000;
         }
-        let throttling = match self.throttle {
-            ThrottlingMode::Off => Throttling::Off,
-            ThrottlingMode::Documented => Throttling::Documented,
-            ThrottlingMode::Observed => Throttling::Observed,
-        };
         Settings {
             choices,
-            throttling,
+            throttling: self.throttle.throttling(),
         }
     }
 }

@@ -225,6 +225,15 @@ impl Journal {
         self.entries.iter().map(|(_, fact)| fact)
     }
 
+    /// The requests that the steps have made so far.
+    pub fn requests(&self) -> Vec<Arc<lookback_client::Request>> {
+        let request = |fact: &Fact| match fact {
+            Fact::Requested(request) => Some(request.clone()),
+            _ => None,
+        };
+        self.facts().filter_map(request).collect()
+    }
+
     /// The failures that did not end the case, including those from before a suspension.
     pub fn failures(&self) -> impl Iterator<Item = &Findings> {
         let mut failures = Vec::new();

@@ -45,6 +45,7 @@ pub mod program;
 pub mod recording;
 pub mod resume;
 pub mod run;
+pub mod stale;
 pub mod stored;
 pub mod story;
 mod sync;

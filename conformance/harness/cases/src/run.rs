@@ -25,6 +25,7 @@ pub use answer::Answer;
 pub use observe::lacks::UnsupportedCapabilities;
 pub use observe::poll::estimated_idle_s;
 pub use observe::printed::PRINTED_LINES_MAX;
+pub use observe::propagation::temporary_error_s;
 pub use observe::refusals::PartialRefusal;
 pub use observe::transient::relies_on_transient_status;
 pub use policy::Policy;
@@ -96,7 +97,7 @@ pub struct Shared {
     second_run: Mutex<Option<String>>,
     throttles: AtomicUsize,
     throttled_cases: Mutex<observe::throttling::ThrottledCases>,
-    graces: observe::real_time::Graces,
+    graces: lookback_client::wait::grace::Graces,
     jobs: observe::stuck::JobHistory,
     expiry: steps::catch_up::ExpirySeen,
     /// The capabilities that the target is declared not to offer.

@@ -111,6 +111,23 @@ impl Fault {
         }
     }
 
+    /// Whether DynamoDB may do this to a valid and permitted request, so that `check` and `explore` must not hold it against a service.
+    pub fn is_lawful(&self) -> bool {
+        match self {
+            Self::LoseRequest
+            | Self::LoseAnswer
+            | Self::ServerError
+            | Self::Slow(_)
+            | Self::Unprocessed
+            | Self::ShortPage
+            | Self::StaleRead => true,
+            // Except below a documented rate, or within the capacity of a table.
+            Self::Throttle => true,
+            // These stand for a missing permission.
+            Self::AccessDenied | Self::FailJob => false,
+        }
+    }
+
     /// Whether the connection is closed without a response.
     pub fn breaks_connection(&self) -> bool {
         matches!(self, Self::LoseRequest | Self::LoseAnswer)

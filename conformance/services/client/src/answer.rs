@@ -70,6 +70,17 @@ impl Answer {
         ];
         matches!(self.raw.status, 429 | 502 | 503 | 504)
             || self.error().is_some_and(|error| names.contains(&error))
+            || self.is_throttled_transaction()
+    }
+
+    /// Whether a transaction was cancelled because one of its items was throttled.
+    pub fn is_throttled_transaction(&self) -> bool {
+        let reasons = self.at("/CancellationReasons").and_then(Value::as_array);
+        let mut codes = reasons
+            .into_iter()
+            .flatten()
+            .filter_map(|it| it.get("Code"));
+        codes.any(|it| it == "ThrottlingError" || it == "ProvisionedThroughputExceeded")
     }
 
     /// Whether the service rejects the request because its temporary credentials have expired.

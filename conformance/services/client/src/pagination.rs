@@ -1,5 +1,7 @@
 //! The one pager: decides what ends a paginated read, and detects one that would never end. Callers do the I/O.
 
+pub mod short_page;
+
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
 

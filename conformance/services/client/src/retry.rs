@@ -1,10 +1,26 @@
 //! The one retry policy, for transient failures: an occasional HTTP 500, a throttle, or a lost connection.
+//!
+//! | a request gets | it is sent again | it may have had its effect |
+//! |---|---|---|
+//! | a throttle, also as the reason of a cancelled transaction | for 10 s | no |
+//! | HTTP 502, 503 or 504 | for 10 s | yes |
+//! | HTTP 500 | five times | yes |
+//! | a broken connection | five times, at once | yes |
+//!
+//! A write that may have had its effect may be applied twice. Nothing that differs afterwards counts, and its program starts again under
+//! new names. If the same write does that to [`STRIKES_MAX`] attempts in a row, its error is no accident, and is judged as its response.
 
 use std::time::Duration;
 
 use crate::access::Access;
 use crate::s3::S3Error;
+use crate::wait::is_inert;
 use crate::{Answer, RawAnswer, Request, Target, Unreachable};
+
+/// How often a program is started at most.
+pub const ATTEMPTS_MAX: usize = 10;
+/// How many consecutive attempts at a program one write has to spoil for its error to count.
+pub const STRIKES_MAX: usize = 4;
 
 /// Attempts before an HTTP 500 is returned to the caller. At an error rate of 2 %, one request in 10^10 uses them all.
 const SERVER_ERROR_TRIES: u32 = 6;
@@ -143,7 +159,9 @@ impl Backoff {
         };
         let Some(pause) = pause else { return Ok(false) };
         // An emulator may measure its rate limit by its movable clock or by real time, so let the pause pass on both.
-        tokio::time::sleep(pause).await;
+        if !is_inert(target.describe()) {
+            tokio::time::sleep(pause).await;
+        }
         if answer.is_throttle() && target.describe().movable_clock {
             target.wait(pause).await?;
         }
@@ -191,20 +209,37 @@ pub fn is_read(operation: &str) -> bool {
     Access::of(operation).is_read()
 }
 
-/// Tries `again` at once if the connection of the `first` try broke, as an idle one does that the service has just closed.
+/// Whether a throttle of this operation outlasts the backoff. DescribeLimits is documented to allow one call a minute.
+pub fn is_limited_per_minute(operation: &str) -> bool {
+    operation == "DescribeLimits"
+}
+
+/// Whether a try has failed in a way that leaves open if the request has had its effect.
+pub fn may_have_had_effect(outcome: &Result<Answer, Unreachable>) -> bool {
+    match outcome {
+        Ok(answer) => answer.raw.status >= 500 && answer.not_implemented().is_none(),
+        Err(error) => error.is_lost_connection(),
+    }
+}
+
+/// Tries `again` at once while the connection breaks, as an idle one does that the service has just closed.
 ///
-/// If the service is gone by then, the first error stays, because that request may have caused a crash.
+/// If the service is gone by then, the broken connection stays the error, because that request may have caused a crash.
 pub async fn after_lost_connection<T, F: Future<Output = Result<T, Unreachable>>>(
     first: Result<T, Unreachable>,
-    again: impl FnOnce() -> F,
+    again: impl Fn() -> F,
 ) -> Result<T, Unreachable> {
-    match first {
-        Err(error) if error.is_lost_connection() => match again().await {
-            Err(Unreachable::Refused(_)) => Err(error),
-            second => second,
-        },
-        first => first,
+    let mut last = first;
+    for _ in 1..CONNECTION_TRIES {
+        if !last.as_ref().is_err_and(Unreachable::is_lost_connection) {
+            break;
+        }
+        match again().await {
+            Err(Unreachable::Refused(_)) => break,
+            next => last = next,
+        }
     }
+    last
 }
 
 /// Sends a request that is safe to repeat. Returns the first non-transient response, or the last one if retries run out.
@@ -212,11 +247,28 @@ pub async fn after_lost_connection<T, F: Future<Output = Result<T, Unreachable>>
 /// # Errors
 /// No response came.
 pub async fn call(target: &dyn Target, request: &Request) -> Result<Answer, Unreachable> {
+    call_watched(target, request, &|_| {}).await
+}
+
+/// Like [`call`], for any request. `watch` sees each try, and so can tell whether a write may have been applied twice.
+///
+/// # Errors
+/// No response came.
+pub async fn call_watched(
+    target: &dyn Target,
+    request: &Request,
+    watch: &(dyn Fn(&Result<Answer, Unreachable>) + Sync),
+) -> Result<Answer, Unreachable> {
+    let send = || async move {
+        let outcome = target.call(request).await.map(Answer::new);
+        watch(&outcome);
+        outcome
+    };
     let mut backoff = Backoff::default();
     loop {
-        let send = || target.call(request);
-        let answer = Answer::new(after_lost_connection(send().await, send).await?);
-        if !backoff.retries(target, &answer).await? {
+        let answer = after_lost_connection(send().await, send).await?;
+        let is_hopeless = answer.is_throttle() && is_limited_per_minute(&request.operation);
+        if is_hopeless || !backoff.retries(target, &answer).await? {
             return Ok(answer);
         }
     }
@@ -243,7 +295,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_request_is_sent_once_more_after_a_lost_connection() {
+    async fn a_request_is_sent_again_after_a_lost_connection() {
         let reset = || Unreachable::Broken("reset".to_owned());
         let refused = Err(Unreachable::Refused("refused".to_owned()));
         for (second, expected) in [
@@ -251,7 +303,8 @@ mod tests {
             (Err(reset()), Err(reset())),
             (refused, Err(reset())),
         ] {
-            let mut replies = [Err(reset()), second].into_iter();
+            let lost_twice = [Err(reset()), Err(reset())].into_iter();
+            let mut replies = lost_twice.chain(std::iter::repeat(second));
             let target = Scripted::new(move |_, _| replies.next().unwrap());
             let answer = call(&target, &Request::of("Scan", &Value::Null)).await;
             assert_eq!(answer.map(|it| it.raw.status), expected);

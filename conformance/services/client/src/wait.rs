@@ -3,13 +3,15 @@
 //! On a movable clock the pauses first advance that clock, which costs nothing. A service may do its work in threads or on real
 //! timers, so once the virtual time is used up the wait continues in real time.
 
+pub mod grace;
+
 use std::fmt;
 use std::time::Duration;
 
 use serde_json::Value;
 use tokio::time::Instant;
 
-use crate::Target;
+use crate::{Description, Target};
 
 /// The virtual time that a wait may use by default. No job on test data is documented or recorded to take as long.
 const VIRTUAL_LIMIT: Duration = Duration::from_secs(4 * 3_600);
@@ -98,6 +100,11 @@ impl Wait {
         self.real().max(self.moved)
     }
 
+    /// Whether a pause has taken real time.
+    pub fn has_slept(&self) -> bool {
+        !self.slept.is_zero()
+    }
+
     /// Lets time pass before the next check.
     ///
     /// # Errors
@@ -112,9 +119,7 @@ impl Wait {
                 return Ok(());
             }
         }
-        // A model in this process does nothing between two calls.
-        let is_inert = description.movable_clock && !description.http;
-        if is_inert {
+        if is_inert(description) {
             return Err(self.timed_out());
         }
         let pause = self.real_pause()?;
@@ -164,6 +169,11 @@ impl Wait {
         let pause = waited.mul_f64(self.growth).clamp(shortest, longest);
         pause.min(limit.saturating_sub(waited))
     }
+}
+
+/// Whether real time changes nothing: a model in this process does nothing between two calls.
+pub(crate) fn is_inert(target: &Description) -> bool {
+    target.movable_clock && !target.http
 }
 
 /// Whether a table's description says that it and its global indexes are ready. Some emulators give an index no status.

@@ -10,6 +10,7 @@ mod connection;
 mod docs;
 mod gates;
 mod guard;
+mod lawful;
 mod limits;
 #[cfg(unix)]
 mod matrix;

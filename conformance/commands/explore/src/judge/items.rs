@@ -9,6 +9,7 @@ mod essential;
 pub mod execute;
 pub(crate) mod intervals;
 pub mod known;
+mod lag;
 pub mod message;
 pub(crate) mod normalise;
 mod parts;
@@ -22,15 +23,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_client::Request;
-use lookback_client::retry::Backoff;
+use lookback_client::retry::{ATTEMPTS_MAX, Backoff, STRIKES_MAX};
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::Program;
 use serde_json::json;
 
 use crate::run::TargetFactory;
 use crate::run::side::{Side, WAIT_MAX};
-use execute::{Difference, ErrorBodies, ProgramResult, execute_with};
+use execute::{Difference, ErrorBodies, ProgramResult, execute};
 use known::Matchers;
+use lag::Lockstep;
 use message::EquivalentMessages;
 
 /// The service under test, the reference service, and the settings for comparing them.
@@ -64,9 +66,36 @@ impl Pair {
         name: &str,
         wait_max: Duration,
     ) -> ProgramResult {
-        let prefix = format!("{}-{name}", self.prefix);
-        let mut reference = Side::new((self.reference)(), &prefix).with_wait_max(wait_max);
-        let mut target = Side::new((self.target)(), &prefix).with_wait_max(wait_max);
+        // The write that has spoilt each attempt, and what those attempts had found before it.
+        let (mut spoilers, mut seen) = (Vec::new(), Vec::new());
+        let mut prefix = format!("{}-{name}", self.prefix);
+        loop {
+            let attempt = self.attempt(program, &prefix, wait_max, steady_failure(&spoilers));
+            let mut result = Box::pin(attempt).await;
+            result.add_unrepeated(seen);
+            let Some(write) = result.spoilt_by else {
+                return result;
+            };
+            spoilers.push(write);
+            if spoilers.len() == ATTEMPTS_MAX {
+                result.indeterminate += 1;
+                return result;
+            }
+            seen = result.differences;
+            prefix = format!("{}-{name}-{}", self.prefix, spoilers.len());
+        }
+    }
+
+    /// Runs a program once, on tables whose names start with `prefix`.
+    async fn attempt(
+        &self,
+        program: &Program,
+        prefix: &str,
+        wait_max: Duration,
+        steady_failure: Option<usize>,
+    ) -> ProgramResult {
+        let reference = Side::new((self.reference)(), prefix).with_wait_max(wait_max);
+        let target = Side::new((self.target)(), prefix).with_wait_max(wait_max);
         // Normally the other fields of two errors, such as `CancellationReasons`, are compared only if their messages match. With
         // `needs_evidence`, a different message may be tolerated, because nothing shows how DynamoDB words it. The other fields must then
         // be compared anyway, or a real difference in them would go unnoticed.
@@ -75,17 +104,16 @@ impl Pair {
         } else {
             ErrorBodies::IfWordedAlike
         };
-        let program_result = execute_with(
+        let services = Lockstep {
             program,
-            &self.permitted,
-            error_bodies,
-            &mut reference,
-            &mut target,
-        )
-        .await;
+            equivalent: &self.permitted,
+            reference: &reference,
+            target: &target,
+        };
+        let program_result = execute(services, error_bodies, steady_failure).await;
         let is_reachable = program_result.lost.is_none();
         if self.tears_down && is_reachable {
-            futures::join!(reference.tear_down(program), target.tear_down(program));
+            futures::join!(reference.tear_down(), target.tear_down());
         }
         program_result
     }
@@ -104,4 +132,10 @@ impl Pair {
     pub fn known(&self, difference: &Difference) -> Option<usize> {
         self.matchers.find(&difference.cause, &difference.request)
     }
+}
+
+/// The write that has spoilt so many attempts in a row that its failure is no accident. `spoilers` has its index for each attempt.
+fn steady_failure(spoilers: &[usize]) -> Option<usize> {
+    let [first, others @ ..] = spoilers.last_chunk::<STRIKES_MAX>()?;
+    others.iter().all(|it| it == first).then_some(*first)
 }

@@ -1,10 +1,12 @@
 //! Reads all pages of a Query or Scan and joins them, because two services may end their pages in different places.
 //!
 //! A [`Side`] is one of the two services that a program of item operations is compared on. `Side::call` uses this for the steps that ask
-//! for all pages.
+//! for all pages. Any other step gets one full page.
 
 use lookback_cases::json::Json as _;
 use lookback_cases::run::Answer;
+use lookback_client::Request;
+use lookback_client::pagination::short_page::ShortPage;
 use lookback_client::pagination::{Cursors, EndlessListing, cursor};
 use lookback_traffic::program::ProgramStep;
 use serde_json::{Map, Value, json};
@@ -19,6 +21,23 @@ pub(crate) const SEGMENTS_MAX: i64 = 8;
 pub(crate) const NO_LAST_PAGE: &str = "(no last page)";
 
 impl Side {
+    /// Fills up a short page. Any other response is returned as it is, and so is a page whose successors cannot be read.
+    pub(super) async fn fill_page(&self, request: &Request, first: Answer) -> Outcome {
+        let Some(mut page) = ShortPage::of(request, &first) else {
+            return first.into();
+        };
+        while let Some(next) = page.next_request() {
+            match self.send_request(&next).await {
+                Outcome::Answer(answer) => page.add(*answer),
+                other => return other,
+            }
+        }
+        match page.filled().and_then(|it| it.json) {
+            Some(full) => Outcome::Pages(full),
+            None => first.into(),
+        }
+    }
+
     /// Follows LastEvaluatedKey from the `first` page to the last page of every segment, and joins the pages. In a parallel Scan, `first`
     /// is taken to be of segment 0. If a later request fails, its outcome is returned in place of the pages.
     pub(super) async fn read_all_pages(&self, step: &ProgramStep, first: Answer) -> Outcome {

@@ -1,6 +1,6 @@
 //! Runs an item program (a random list of item and table requests) on one *side*: one of the two services whose responses are compared. It
-//! waits for asynchronous changes, and joins pages and partial batches, so that legal differences in timing and paging do not show in the
-//! comparison.
+//! retries by the [policy of all programs](retry), waits for asynchronous changes, and joins pages and partial batches, so that legal
+//! differences in timing and paging do not show in the comparison.
 //!
 //! A program names its tables by placeholders, such as `${t}`. Each side replaces them by its own names and ARNs before it sends a request.
 
@@ -9,9 +9,11 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use lookback_cases::json::Json;
-use lookback_cases::run::Answer;
+use lookback_cases::run::{Answer, temporary_error_s};
+use lookback_cases::stale::Change;
 use lookback_client::ledger::Ledger;
-use lookback_client::retry::{Backoff, after_lost_connection, is_read};
+use lookback_client::retry::{self, Backoff, is_read};
+use lookback_client::wait::grace::Awaited;
 use lookback_client::wait::{Wait, is_active};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_launch::unfinished::{self, Examination};
@@ -21,14 +23,11 @@ use lookback_traffic::program::{Body, FIRST_TABLE, Program, ProgramStep, Reading
 use serde_json::{Map, Value, json};
 
 use super::batch;
+use super::patience::Patience;
+use crate::judge::items::steps::creation;
 
 /// How long a table may take to become ACTIVE, or deletable, if the caller sets no limit.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(1_800);
-/// A change of tags takes about 2 s to show (clause TAG-001). If the wait for it times out in less than this, the service may only be slow,
-/// so the rest of the program is not judged.
-const TAG_WAIT_MIN: Duration = Duration::from_secs(5);
-/// How far a movable clock is advanced for a change of tags.
-const TAG_VIRTUAL_WAIT: Duration = Duration::from_secs(60);
 
 /// One of the two tables that a program may use.
 struct TableSlot {
@@ -67,7 +66,31 @@ pub enum Outcome {
     Nothing(Unreachable),
 }
 
+impl From<Answer> for Outcome {
+    fn from(answer: Answer) -> Self {
+        Self::Answer(Box::new(answer))
+    }
+}
+
+impl From<Result<Answer, Unreachable>> for Outcome {
+    fn from(result: Result<Answer, Unreachable>) -> Self {
+        result.map_or_else(Self::Nothing, Self::from)
+    }
+}
+
 impl Outcome {
+    /// A successful read without its consumed capacity. Any other outcome stays as it is.
+    pub(crate) fn without_capacity(self) -> Self {
+        match self {
+            Self::Answer(answer) if answer.is_ok() => {
+                let mut page = answer.json.unwrap_or_default();
+                page.unset("ConsumedCapacity");
+                Self::Pages(page)
+            }
+            other => other,
+        }
+    }
+
     /// Whether the call was accepted.
     pub fn is_ok(&self) -> bool {
         match self {
@@ -101,9 +124,13 @@ pub struct Side {
     target: Arc<dyn Target>,
     prefix: String,
     /// The ARN of each table, by the placeholder that stands for its name in the program.
-    arns: BTreeMap<&'static str, String>,
+    arns: Mutex<BTreeMap<&'static str, String>>,
     /// Records the resources that requests may have created, for `tear_down`.
     ledger: Mutex<Ledger>,
+    /// The steps so far that may have changed a table.
+    changes: Mutex<Vec<Change>>,
+    /// The server errors and lost connections that a retry has got past, each with its operation.
+    setbacks: Mutex<Vec<(String, Outcome)>>,
     wait_max: Duration,
     /// Set once a wait has timed out, to a description of it. Later responses then say nothing about the service.
     timed_out: OnceLock<String>,
@@ -117,8 +144,10 @@ impl Side {
         Self {
             target,
             prefix: prefix.to_owned(),
-            arns: BTreeMap::new(),
+            arns: Mutex::default(),
             ledger: Mutex::new(Ledger::new(prefix)),
+            changes: Mutex::default(),
+            setbacks: Mutex::default(),
             wait_max: WAIT_MAX,
             timed_out: OnceLock::new(),
             unfinished: OnceLock::new(),
@@ -142,61 +171,113 @@ impl Side {
         self.unfinished.get()
     }
 
-    fn ledger(&self) -> MutexGuard<'_, Ledger> {
-        self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn service(&self) -> &dyn Target {
+        self.target.as_ref()
+    }
+
+    pub(super) fn wait_max(&self) -> Duration {
+        self.wait_max
+    }
+
+    pub(super) fn note_time_out(&self, what: String) {
+        self.timed_out.get_or_init(|| what);
+    }
+
+    pub(crate) fn changes(&self) -> Vec<Change> {
+        lock(&self.changes).clone()
+    }
+
+    /// The first server error or lost connection of this step that a retry has got past. Those of its polls are forgotten.
+    pub(crate) fn take_setback(&self, step: &ProgramStep) -> Option<Outcome> {
+        let setbacks = std::mem::take(&mut *lock(&self.setbacks));
+        let mut of_step = setbacks.into_iter().filter(|it| it.0 == step.operation);
+        of_step.next().map(|(_, outcome)| outcome)
+    }
+
+    /// Advances a movable clock by a pause that the other side has made.
+    pub(crate) async fn keep_up(&self, pause: Duration) {
+        if self.target.describe().movable_clock {
+            // If the service is gone, its next call says so.
+            let _ = self.target.wait(pause).await;
+        }
     }
 
     /// Creates the tables and waits until they are ACTIVE. Returns the responses to CreateTable.
-    pub async fn prepare(&mut self, program: &Program) -> Vec<Outcome> {
+    pub(crate) async fn prepare(&self, program: &Program) -> Vec<Outcome> {
         let mut outcomes = Vec::new();
-        for (slot, table) in TABLES.iter().zip(&program.tables) {
-            let outcome = self
-                .send(Operation::CreateTable.name(), table.to_string())
-                .await;
-            if let Outcome::Answer(answer) = &outcome {
-                let arn = answer.text("/TableDescription/TableArn");
-                self.arns
-                    .insert(slot.placeholder, arn.unwrap_or(NO_ARN).to_owned());
-                if answer.is_ok() {
-                    self.wait_until_active(slot.placeholder).await;
-                }
-            }
-            outcomes.push(outcome);
+        for table in &program.tables {
+            outcomes.push(self.call(&creation(table)).await);
         }
         outcomes
     }
 
-    /// Sends the step's request. If that succeeds, it also waits until a changed table is ACTIVE or changed tags are listed, resends the
-    /// unprocessed part of a batch, and follows the pages of a read where the step asks for that.
+    /// Sends the step's request. If that succeeds, it also waits until a changed table is ACTIVE, resends the unprocessed part of a batch,
+    /// and fills up a short page, or follows all pages where the step asks for that.
     pub async fn call(&self, step: &ProgramStep) -> Outcome {
         // A step may ask for time to pass before its request.
-        let gap = Duration::from_secs(step.gap_s.into());
-        if !gap.is_zero()
-            && let Err(why) = self.target.wait(gap).await
+        let pause = Duration::from_secs(step.gap_s.into());
+        if !pause.is_zero()
+            && let Err(why) = self.target.wait(pause).await
         {
             return Outcome::Nothing(why);
         }
-        let first = self.send(&step.operation, step.text()).await;
-        let first = match first {
+        let request = self.request(&step.operation, step.text());
+        // The pause before a read counts too.
+        if !is_read(&step.operation) || !pause.is_zero() {
+            let request = request.clone();
+            lock(&self.changes).push(Change { pause, request });
+        }
+        let first = match self.send_until_possible(&request).await {
             Outcome::Answer(answer) if answer.is_ok() => answer,
             other => return other,
         };
         match operation_of(step) {
             Some(Operation::UpdateTable | Operation::CreateTable) => {
+                self.note_arn(table_name(step), &first);
                 self.wait_until_active(table_name(step)).await;
-            }
-            Some(Operation::TagResource | Operation::UntagResource) => {
-                self.wait_until_tags_show(step).await;
-            }
-            Some(Operation::Query | Operation::Scan) if step.reading == Reading::Pages => {
-                return self.read_all_pages(step, *first).await;
+                Outcome::Answer(first)
             }
             Some(Operation::BatchWriteItem | Operation::BatchGetItem) => {
-                return self.finish_batch(step, first).await;
+                self.finish_batch(step, first).await
             }
-            _ => {}
+            _ => match step.reading {
+                Reading::Pages => self.read_all_pages(step, *first).await,
+                Reading::Whole => self.fill_page(&request, *first).await,
+                Reading::Outcome => Outcome::Answer(first),
+            },
         }
-        Outcome::Answer(first)
+    }
+
+    /// Keeps the ARN of one of the program's tables from the first description of it.
+    fn note_arn(&self, placeholder: &str, answer: &Answer) {
+        if let Some(slot) = TABLES.iter().find(|it| it.placeholder == placeholder) {
+            let arn = answer.text("/TableDescription/TableArn").unwrap_or(NO_ARN);
+            lock(&self.arns)
+                .entry(slot.placeholder)
+                .or_insert_with(|| arn.to_owned());
+        }
+    }
+
+    /// Repeats a request while the service says that it is not possible yet, as after a change of tags.
+    async fn send_until_possible(&self, request: &Request) -> Outcome {
+        let delay_s = |outcome: &Outcome| match outcome {
+            Outcome::Answer(answer) => temporary_error_s(&request.operation, answer),
+            _ => None,
+        };
+        let mut outcome = self.send_request(request).await;
+        let Some(limit_s) = delay_s(&outcome) else {
+            return outcome;
+        };
+        let awaited = Awaited::Response(request.operation.clone());
+        let mut patience = Patience::new(self, awaited, Duration::from_secs_f64(limit_s));
+        while patience.pause().await.is_some() {
+            outcome = self.send_request(request).await;
+            if delay_s(&outcome).is_none() {
+                patience.succeed();
+                break;
+            }
+        }
+        outcome
     }
 
     /// Sends the unprocessed part of a batch again until none is left, and joins the responses.
@@ -235,9 +316,7 @@ impl Side {
                 return;
             }
             if let Err(timed_out) = wait.pause(self.target.as_ref()).await {
-                let _ = self
-                    .timed_out
-                    .set(format!("a table is not ACTIVE {timed_out}"));
+                self.note_time_out(format!("a table is not ACTIVE {timed_out}"));
                 // A short wait is no reason to suspect that the table will never be ACTIVE.
                 if timed_out.real >= unfinished::REAL_TIME_MIN {
                     self.examine_table(name).await;
@@ -256,37 +335,10 @@ impl Side {
         }
     }
 
-    /// Polls until an accepted change of tags is listed. If it never is, the program's next ListTagsOfResource shows the difference.
-    async fn wait_until_tags_show(&self, step: &ProgramStep) {
-        let change: Value = serde_json::from_str(&step.text()).unwrap_or_default();
-        let request = json!({ "ResourceArn": change.get("ResourceArn") }).to_string();
-        let mut wait = Wait::new(self.wait_max).with_virtual_limit(TAG_VIRTUAL_WAIT);
-        while let Outcome::Answer(answer) = self
-            .send(Operation::ListTagsOfResource.name(), request.clone())
-            .await
-        {
-            let is_shown = shows_change(answer.list("Tags"), &change);
-            let is_pending = answer.is_throttle() || (answer.is_ok() && !is_shown);
-            if !is_pending {
-                return;
-            }
-            if let Err(timed_out) = wait.pause(self.target.as_ref()).await {
-                // Only a wait that was too short keeps the program from being judged. After a longer one, the missing change is a defect of
-                // the service, and the program goes on to show it.
-                if wait.elapsed() < TAG_WAIT_MIN {
-                    let _ = self
-                        .timed_out
-                        .set(format!("a change of tags is not listed {timed_out}"));
-                }
-                return;
-            }
-        }
-    }
-
     /// Deletes every table that the program may have created. Errors are ignored here: `lookback explore` reports leftover tables
     /// when it ends.
-    pub(crate) async fn tear_down(&self, _program: &Program) {
-        let mut ledger = self.ledger().clone();
+    pub(crate) async fn tear_down(&self) {
+        let mut ledger = lock(&self.ledger).clone();
         // Do not wait if a table is known never to become ACTIVE. The clean-up would spend all of `wait_max` on it again.
         let mut wait = Wait::new(match self.unfinished() {
             Some(_) => Duration::ZERO,
@@ -297,26 +349,34 @@ impl Side {
         drop(cleanup.await);
     }
 
-    /// Sends one request, whose `text` has placeholders for table names. Notes in the ledger what it may have created.
-    pub(super) async fn send(&self, operation: &str, text: String) -> Outcome {
-        let request = Request {
+    /// The request whose `text` has placeholders for table names.
+    pub(crate) fn request(&self, operation: &str, text: String) -> Request {
+        Request {
             body: self.named(text).into_bytes(),
-            operation: operation.to_owned(),
-            target: Some(format!("DynamoDB_20120810.{operation}")),
-            ..Request::default()
+            ..Request::of(operation, &Value::Null)
+        }
+    }
+
+    /// Sends a request whose `text` has placeholders for table names.
+    pub(super) async fn send(&self, operation: &str, text: String) -> Outcome {
+        self.send_request(&self.request(operation, text)).await
+    }
+
+    /// Sends a request, with retries. Notes in the ledger what each try may have created.
+    pub(super) async fn send_request(&self, request: &Request) -> Outcome {
+        let first_setback = OnceLock::new();
+        let watch = |outcome: &Result<Answer, Unreachable>| {
+            lock(&self.ledger).note(request, outcome.as_ref().ok());
+            if retry::may_have_had_effect(outcome) {
+                first_setback.get_or_init(|| Outcome::from(outcome.clone()));
+            }
         };
-        let send = || self.target.call(&request);
-        let mut answer = send().await;
-        // Only a read can safely be repeated if the connection is lost.
-        if is_read(operation) {
-            answer = after_lost_connection(answer, send).await;
+        let last = retry::call_watched(self.service(), request, &watch).await;
+        let has_got_past = last.is_ok() && !retry::may_have_had_effect(&last);
+        if let Some(setback) = first_setback.into_inner().filter(|_| has_got_past) {
+            lock(&self.setbacks).push((request.operation.clone(), setback));
         }
-        let answer = answer.map(Answer::new);
-        self.ledger().note(&request, answer.as_ref().ok());
-        match answer {
-            Ok(answer) => Outcome::Answer(Box::new(answer)),
-            Err(why) => Outcome::Nothing(why),
-        }
+        last.into()
     }
 
     /// Replaces placeholders by table names and ARNs.
@@ -325,7 +385,7 @@ impl Side {
             return text;
         }
         for slot in &TABLES {
-            if let Some(arn) = self.arns.get(slot.placeholder) {
+            if let Some(arn) = lock(&self.arns).get(slot.placeholder) {
                 text = text.replace(slot.arn_placeholder, arn);
             }
             text = text.replace(slot.placeholder, &self.real_name(slot));
@@ -338,7 +398,7 @@ impl Side {
         let mut text = text.to_owned();
         for slot in &TABLES {
             // Replace the ARN first, because it contains the name. Skip an ARN that is not well-formed, which might match unrelated text.
-            if let Some(arn) = self.arns.get(slot.placeholder)
+            if let Some(arn) = lock(&self.arns).get(slot.placeholder)
                 && arn.starts_with("arn:aws")
             {
                 text = text.replace(arn, slot.arn_placeholder);
@@ -368,12 +428,8 @@ fn may_still_become_active(described: &Outcome) -> bool {
     }
 }
 
-/// Whether the `listed` tags reflect `change`, the body of a TagResource or an UntagResource.
-fn shows_change(listed: &[Value], change: &Value) -> bool {
-    let is_listed = |key: &Value| listed.iter().any(|tag| tag.get("Key") == Some(key));
-    let has_added_tags = change.list("Tags").iter().all(|tag| listed.contains(tag));
-    let has_removed_tags = !change.list("TagKeys").iter().any(is_listed);
-    has_added_tags && has_removed_tags
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The raw response, for a quick comparison of bytes.

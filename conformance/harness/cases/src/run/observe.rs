@@ -3,7 +3,7 @@
 //! [`session`] is the state of the case, in parts: its [`mod@env`], its [`cursor`], its [`variables`], its [`resources`], its
 //! [`calls`] and its [`observers`].
 //! [`send`], [`reads`] and [`poll`] make its requests, and allow for [`propagation`], [`real_time`],
-//! [`overtime`], [`stuck`] jobs, [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] and [`twins`] gather the evidence that blame
+//! [`overtime`], [`stuck`] jobs, [`filling`] indexes, [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] and [`twins`] gather the evidence that blame
 //! needs. [`detour`], [`lacks`] and [`omitted_indexes`] get past what the service does not offer. [`meanwhile`] is a second client,
 //! [`faults`] injects those of steps, and [`printed`] keeps the output of a failing step.
 
@@ -14,6 +14,7 @@ pub(super) mod cursor;
 pub(super) mod detour;
 pub(crate) mod env;
 pub(super) mod faults;
+mod filling;
 pub(super) mod identity;
 pub(super) mod lacks;
 pub(super) mod meanwhile;

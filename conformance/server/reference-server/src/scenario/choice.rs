@@ -80,6 +80,12 @@ impl Choice {
         of_kinds.chain([TIME_ZONE, SYSTEM_BACKUP_35_DAYS])
     }
 
+    /// The kinds of all choices about DynamoDB itself, each once.
+    pub fn kinds_of_dynamodb() -> Vec<Kind> {
+        let choices = CHOICES.into_iter().filter(|it| it.1 != LONG_WAITS);
+        choices.map(|(kind, ..)| kind).collect()
+    }
+
     pub(super) fn is_of_aws_backup(&self) -> bool {
         AWS_BACKUP_CHOICES.iter().any(|it| it.1 == self.name)
     }

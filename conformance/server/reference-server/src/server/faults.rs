@@ -59,10 +59,10 @@ pub(crate) struct Entry {
 }
 
 /// The `kind` of [`Fault::Slow`].
-const DELAY: &str = "delay";
+pub const DELAY: &str = "delay";
 
 /// The `kind` of each fault that has no parameter.
-pub(crate) const KINDS: [(&str, Fault); 9] = [
+pub const KINDS: [(&str, Fault); 9] = [
     ("lose_request", Fault::LoseRequest),
     ("lose_answer", Fault::LoseAnswer),
     ("throttle", Fault::Throttle),

@@ -1,5 +1,5 @@
 //! Runs one *item program*, a random list of item and table requests, on the *target* (the service under test) and on the reference
-//! service, and compares their responses. Each service, with the program's tables on it, is a [`Side`]. Throughout, `expected` comes from
+//! service, and compares their responses. Each service, with the program's tables on it, is a [`Side`](crate::run::side::Side). Throughout, `expected` comes from
 //! the reference service and `found` from the target.
 //!
 //! Each updated item is read back, and every table and index is scanned at the end. Scans and limited index reads are compared after their
@@ -7,22 +7,24 @@
 //! difference. The program lets time pass between steps only if the clocks of both services can be moved.
 //!
 //! A program ends at the first difference after which the two services may hold different items, because later differences could be mere
-//! consequences of it.
+//! consequences of it. It also ends at the first difference after a write that may have been applied twice. That difference is not
+//! recorded: the attempt is *spoilt*, and [`Pair`](super::Pair) starts another.
 
 use std::collections::BTreeSet;
 
 use lookback_cases::baseline::{CheckId, Results};
 use lookback_client::Unreachable;
+use lookback_client::retry::is_limited_per_minute;
 use lookback_reporting::incidents::{Incident, IncidentKind};
-use lookback_traffic::program::{Program, ProgramStep};
+use lookback_traffic::program::ProgramStep;
 
 use super::coverage::Coverage;
-use super::difference::{Cause, Kind, READ_BACK_PREFIX, Rejection, between, between_bodies};
+use super::difference::{Cause, Kind, READ_BACK_PREFIX, Rejection, between_bodies};
 use super::intervals::{Clocks, Interval, Starts};
-use super::message::EquivalentMessages;
+use super::lag::{Lockstep, Responses};
 use super::parts::{Exchange, Part, wrong_parts};
 use super::steps::{creation, is_write, read_backs};
-use crate::run::side::{Outcome, Side};
+use crate::run::side::Outcome;
 
 /// The responses of one step are numbered. This is the number of the step's own call.
 const OWN_CALL: usize = 0;
@@ -31,6 +33,11 @@ const FIRST_READ_BACK: usize = 1;
 
 /// What the log of incidents says about a step that `intervals` leaves out.
 const EXPIRED_ON_ONE_SIDE: &str = "a request whose token or limit had expired on only one of the two services, because their work takes different times";
+/// What it says about a call whose throttle no retry can outlast.
+const LIMITED_PER_MINUTE: &str =
+    "a throttled call of DescribeLimits, which allows one call a minute";
+/// The address of the wrong part that stands for a server error which a retry has got past.
+const RETRIED_ERROR: &str = "(retried error)";
 
 /// One step whose responses differed.
 #[derive(Clone, Debug)]
@@ -69,7 +76,7 @@ pub struct ProgramResult {
     pub differences: Vec<Difference>,
     /// Operations that the target does not have.
     pub missing: BTreeSet<String>,
-    /// Calls that were throttled or got HTTP 502, 503 or 504. They are not compared.
+    /// Calls that were not compared, because retries did not get past throttles, server errors or lost connections.
     pub indeterminate: u64,
     /// Set if the target has refused a connection, which ends the program. It has the reason.
     pub lost: Option<String>,
@@ -82,23 +89,25 @@ pub struct ProgramResult {
     /// The judged responses, for comparing two builds. Each id is `STEP/READ`: the index of the step, and then 0 for the step's own
     /// call or the number of a read-back after it.
     pub results: Results<WrongPart>,
+    /// The index of the write that may have been applied twice, if a difference has followed it.
+    pub(super) spoilt_by: Option<usize>,
 }
 
-/// Runs a program on both services, up to the first difference after which their states may differ.
-pub async fn execute(
-    program: &Program,
-    equivalent: &EquivalentMessages,
-    reference: &mut Side,
-    target: &mut Side,
-) -> ProgramResult {
-    execute_with(
-        program,
-        equivalent,
-        ErrorBodies::IfWordedAlike,
-        reference,
-        target,
-    )
-    .await
+impl ProgramResult {
+    /// Adds the differences of an earlier attempt that this one has not found again.
+    pub(super) fn add_unrepeated(&mut self, earlier: Vec<Difference>) {
+        for difference in earlier {
+            let mut at_step = self
+                .differences
+                .iter()
+                .filter(|it| it.step == difference.step);
+            if !at_step.any(|it| it.cause == difference.cause) {
+                self.different += 1;
+                self.differences.push(difference);
+            }
+        }
+        self.differences.sort_by_key(|it| it.step);
+    }
 }
 
 /// Says when to compare the rest of two errors of the same type: their members other than the type and the message, such as the reasons of
@@ -111,24 +120,21 @@ pub(super) enum ErrorBodies {
     Always,
 }
 
-/// Like [`execute`], with a choice of how errors are compared.
-pub(super) async fn execute_with(
-    program: &Program,
-    equivalent: &EquivalentMessages,
+/// Runs a program on both services, up to the first difference after which their states may differ. At `steady_failure`, the index of a
+/// step, a server error or a lost connection counts as the response, even if a retry gets past it.
+pub(super) async fn execute(
+    services: Lockstep<'_>,
     error_bodies: ErrorBodies,
-    reference: &mut Side,
-    target: &mut Side,
+    steady_failure: Option<usize>,
 ) -> ProgramResult {
-    let (expected, found) = futures::join!(reference.prepare(program), target.prepare(program));
     let mut comparison = Comparison {
-        program,
-        equivalent,
+        services,
         error_bodies,
-        reference,
-        target,
+        steady_failure,
+        resent_write: None,
         result: ProgramResult::default(),
     };
-    if comparison.compare_creations(&expected, &found) == Next::Continue {
+    if comparison.create_tables().await == Next::Continue {
         comparison.run_steps().await;
     }
     comparison.result
@@ -150,11 +156,11 @@ struct IndexedStep<'s> {
 
 /// One program that is running on both services.
 struct Comparison<'a> {
-    program: &'a Program,
-    equivalent: &'a EquivalentMessages,
+    services: Lockstep<'a>,
     error_bodies: ErrorBodies,
-    reference: &'a Side,
-    target: &'a Side,
+    steady_failure: Option<usize>,
+    /// The index of the first write that may have been applied twice.
+    resent_write: Option<usize>,
     result: ProgramResult,
 }
 
@@ -171,34 +177,31 @@ impl<'a> Comparison<'a> {
     {
         Exchange {
             request,
-            reference: self.reference,
+            reference: self.services.reference,
             expected,
-            target: self.target,
+            target: self.services.target,
             found,
         }
     }
 
     /// Compares the responses to all CreateTable requests, even after one that stops the program.
-    fn compare_creations(&mut self, expected: &[Outcome], found: &[Outcome]) -> Next {
+    async fn create_tables(&mut self) -> Next {
         let mut next = Next::Continue;
-        let outcomes = expected.iter().zip(found);
-        for (index, (table, (expected, found))) in
-            self.program.tables.iter().zip(outcomes).enumerate()
-        {
-            let request = creation(table);
-            let exchange = self.exchange(&request, expected, found);
-            if self.compare_call(index, exchange) == Next::Stop {
+        for (index, table) in self.services.program.tables.iter().enumerate() {
+            let step = &creation(table);
+            if self.run_step(IndexedStep { index, step }).await == Next::Stop {
                 next = Next::Stop;
+                // The next table might spoil the attempt that has just shown this failure.
+                if self.steady_failure == Some(index) {
+                    break;
+                }
             }
         }
-        if next == Next::Stop {
-            return Next::Stop;
-        }
-        self.stop_if_timed_out()
+        next
     }
 
     async fn run_steps(&mut self) {
-        let program = self.program;
+        let program = self.services.program;
         let mut starts = Starts::default();
         for (position, step) in program.steps.iter().enumerate() {
             if let Some(interval) = Interval::of(step)
@@ -222,16 +225,20 @@ impl<'a> Comparison<'a> {
     async fn clocks_at(&self, step: &ProgramStep) -> Option<Clocks> {
         let gap_s = f64::from(step.gap_s);
         Some(Clocks {
-            reference_s: self.reference.now_s().await? + gap_s,
-            target_s: self.target.now_s().await? + gap_s,
+            reference_s: self.services.reference.now_s().await? + gap_s,
+            target_s: self.services.target.now_s().await? + gap_s,
         })
     }
 
     /// Sends a step to both services, and reads back the items that it has updated.
     async fn run_step(&mut self, current: IndexedStep<'_>) -> Next {
         let IndexedStep { index, step } = current;
-        let (expected, found) = futures::join!(self.reference.call(step), self.target.call(step));
+        let Responses { expected, found } = self.call(current).await;
         let count_before_call = self.result.differences.len();
+        // A read whose wait has been too short is not judged.
+        if !is_write(step) && self.stop_if_timed_out() == Next::Stop {
+            return Next::Stop;
+        }
         let next = self.compare_call(index, self.exchange(step, &expected, &found));
         if next == Next::Stop || self.stop_if_timed_out() == Next::Stop {
             return Next::Stop;
@@ -252,15 +259,70 @@ impl<'a> Comparison<'a> {
         next
     }
 
+    /// Sends a step to both services, and takes note of a server error or a lost connection that a retry has got past.
+    async fn call(&mut self, current: IndexedStep<'_>) -> Responses {
+        let IndexedStep { index, step } = current;
+        let Responses { expected, found } = self.services.call(step).await;
+        let of_reference = self.services.reference.take_setback(step);
+        let of_target = self.services.target.take_setback(step);
+        if self.steady_failure == Some(index) {
+            return Responses {
+                expected: of_reference.unwrap_or(expected),
+                found: of_target.unwrap_or(found),
+            };
+        }
+        // A write that has to be rejected has no effect, however often it is sent.
+        let is_resent = of_reference.is_some() || (of_target.is_some() && expected.is_ok());
+        if is_resent && is_write(step) {
+            self.resent_write.get_or_insert(index);
+        }
+        if let Some(setback) = &of_target {
+            self.note_retried_error(current, self.exchange(step, &expected, setback));
+        }
+        Responses { expected, found }
+    }
+
+    /// An HTTP 500 that a retry gets past fails no run. But a change may have it where its baseline never does.
+    fn note_retried_error(&mut self, current: IndexedStep<'_>, exchange: Exchange<'_>) {
+        if !matches!(exchange.found, Outcome::Answer(answer) if answer.is_server_error()) {
+            return;
+        }
+        let mut parts = wrong_parts(self.services.program, &self.causes(exchange), exchange);
+        for part in &mut parts {
+            part.address = vec![RETRIED_ERROR.to_owned()];
+        }
+        self.note_for_comparing_builds(current, OWN_CALL, parts);
+    }
+
+    fn causes(&self, exchange: Exchange<'_>) -> Vec<Cause> {
+        self.services
+            .causes(exchange.request, exchange.expected, exchange.found)
+    }
+
+    /// Spoils the attempt if these differences may come from a write that was applied twice. Returns whether it has.
+    fn is_spoilt_by(&mut self, causes: &[Cause]) -> bool {
+        if !causes.is_empty() {
+            self.result.spoilt_by = self.resent_write;
+        }
+        self.result.spoilt_by.is_some()
+    }
+
     /// Reads the items that `write` has updated from both services, and compares them. The program stops if they differ.
     async fn read_back(&mut self, write: IndexedStep<'_>) -> Next {
         let mut next = Next::Continue;
         for (position, read) in read_backs(write.step).iter().enumerate() {
-            let (expected, found) =
-                futures::join!(self.reference.call(read), self.target.call(read));
+            let Responses { expected, found } = self.services.call(read).await;
+            // A setback of this read must not be taken for one of the next step.
+            self.services.target.take_setback(read);
             let exchange = self.exchange(read, &expected, &found);
-            let causes = between(self.program, read, self.equivalent, &expected, &found);
-            let parts = wrong_parts(self.program, &causes, exchange);
+            if self.is_throttled(exchange) {
+                return Next::Stop;
+            }
+            let causes = self.causes(exchange);
+            if self.is_spoilt_by(&causes) {
+                return Next::Stop;
+            }
+            let parts = wrong_parts(self.services.program, &causes, exchange);
             self.note_for_comparing_builds(write, FIRST_READ_BACK + position, parts);
             for cause in causes {
                 if is_in_stored_items(&cause) {
@@ -281,6 +343,9 @@ impl<'a> Comparison<'a> {
         };
         self.result.steps += 1;
         self.result.coverage.add(current.step, exchange.expected);
+        if self.is_throttled(exchange) {
+            return Next::Stop;
+        }
         match exchange.found {
             Outcome::Answer(answer) if answer.not_implemented().is_some() => {
                 self.note_missing_operation(current, exchange);
@@ -292,9 +357,11 @@ impl<'a> Comparison<'a> {
                     Next::Continue
                 }
             }
+            // Only a call that is limited per minute gets here with a throttle.
             Outcome::Answer(answer) if answer.is_throttle() => {
-                self.result.indeterminate += 1;
-                Next::Stop
+                let incident = Incident::new(IncidentKind::NotJudged, LIMITED_PER_MINUTE);
+                self.result.left_out.push(incident);
+                Next::Continue
             }
             Outcome::Nothing(why @ Unreachable::Refused(_)) => {
                 self.result.lost = Some(why.to_string());
@@ -304,22 +371,27 @@ impl<'a> Comparison<'a> {
         }
     }
 
+    /// Whether retries have ended with a throttle. The call is then counted as not compared.
+    fn is_throttled(&mut self, exchange: Exchange<'_>) -> bool {
+        let is_throttled = matches!(exchange.found, Outcome::Answer(answer) if answer.is_throttle())
+            && !is_limited_per_minute(&exchange.request.operation);
+        self.result.indeterminate += u64::from(is_throttled);
+        is_throttled
+    }
+
     /// Records each way in which the two responses differ. The program stops if a write may have had different effects.
     fn compare_responses(&mut self, current: IndexedStep<'_>, exchange: Exchange<'_>) -> Next {
-        let mut causes = between(
-            self.program,
-            current.step,
-            self.equivalent,
-            exchange.expected,
-            exchange.found,
-        );
-        let parts = wrong_parts(self.program, &causes, exchange);
+        let mut causes = self.causes(exchange);
+        if self.is_spoilt_by(&causes) {
+            return Next::Stop;
+        }
+        let parts = wrong_parts(self.services.program, &causes, exchange);
         self.note_for_comparing_builds(current, OWN_CALL, parts);
         // Add these causes only after `wrong_parts`, which takes the kind of the first cause for that of all.
         let is_reworded = causes.iter().any(|it| it.kind == Kind::Message);
         if is_reworded && self.error_bodies == ErrorBodies::Always {
             causes.extend(between_bodies(
-                self.program,
+                self.services.program,
                 current.step,
                 exchange.expected,
                 exchange.found,
@@ -340,11 +412,16 @@ impl<'a> Comparison<'a> {
 
     /// Stops the program if either service has given up waiting for a table. Its later responses would then mean nothing.
     fn stop_if_timed_out(&mut self) -> Next {
-        let Some(why) = self.target.timed_out().or(self.reference.timed_out()) else {
+        let Some(why) = self
+            .services
+            .target
+            .timed_out()
+            .or(self.services.reference.timed_out())
+        else {
             return Next::Continue;
         };
         self.result.timed_out = Some(format!("{why}; raise --max-wait"));
-        self.result.unfinished = self.target.unfinished().cloned();
+        self.result.unfinished = self.services.target.unfinished().cloned();
         Next::Stop
     }
 
@@ -354,8 +431,8 @@ impl<'a> Comparison<'a> {
             step: current.index,
             request: current.step.text(),
             cause,
-            expected: self.target.unnamed(&exchange.expected.shown()),
-            found: self.target.unnamed(&exchange.found.shown()),
+            expected: self.services.target.unnamed(&exchange.expected.shown()),
+            found: self.services.target.unnamed(&exchange.found.shown()),
         });
     }
 
@@ -371,7 +448,7 @@ impl<'a> Comparison<'a> {
             expected: "a response".to_owned(),
             found: "no such operation".to_owned(),
         };
-        let parts = wrong_parts(self.program, &[cause], exchange);
+        let parts = wrong_parts(self.services.program, &[cause], exchange);
         self.note_for_comparing_builds(current, OWN_CALL, parts);
     }
 

@@ -6,6 +6,7 @@
 //!
 //! On a movable clock the case's limit is virtual time, after which the poll continues in [real time](super::real_time).
 //! On either clock, a service that is still at work then gets [overtime](super::overtime), and after that its work may be [stuck](super::stuck).
+//! The time in which an index is [being filled](super::filling) does not count at all.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -14,6 +15,7 @@ use lookback_client::wait::Wait;
 use lookback_launch::unfinished::Examination;
 use tokio::time::Instant;
 
+use super::filling::{Filling, Progress};
 use super::overtime::{ALLOWANCE_S_MIN, work_in_progress};
 use super::real_time::RealTime;
 use super::session::Session;
@@ -50,7 +52,11 @@ const LISTING_STALE_S: f64 = 60.0;
 pub const STUCK_POLLS_MAX: usize = 8;
 
 /// Whether a response says that the service is still working on something.
-pub fn is_pending(answer: &Answer) -> bool {
+pub fn is_pending(operation: &str, answer: &Answer) -> bool {
+    // An item may have any value.
+    if is_item_operation(operation) && answer.is_ok() {
+        return false;
+    }
     let text = String::from_utf8_lossy(&answer.raw.body);
     // `ING"` matches the end of a status such as CREATING or DELETING.
     ["ING\"", "IN_PROGRESS", "backfilling"]
@@ -131,6 +137,8 @@ pub struct Poll {
     can_fail: bool,
     /// Whether more time would not change the response.
     is_answer_final: bool,
+    /// Set while the poll may be reading an index that is not filled yet.
+    filling: Option<Filling>,
     real_time: Option<RealTime>,
     /// Whether the limit holds even for a service that is at work.
     is_strict: bool,
@@ -172,6 +180,7 @@ impl Poll {
             last_answer: None,
             can_fail: true,
             is_answer_final: false,
+            filling: (within_s > 0.0 && !can_suspend).then(|| Filling::new(session)),
             real_time: None,
             is_strict: within_s < ALLOWANCE_S_MIN,
             overtime: None,
@@ -191,6 +200,7 @@ impl Poll {
     pub fn without_failure_on_timeout(self) -> Self {
         Self {
             can_fail: false,
+            filling: None,
             ..self
         }
     }
@@ -213,7 +223,8 @@ impl Poll {
         let wait_s_max = session.env.options.wait_s_max;
         let case_remaining_s = self.within_s - self.earlier_invocations_s;
         let extended_s = case_remaining_s.min(wait_s_max).max(self.allowed_s);
-        if is_pending(answer) || work_in_progress(&request.operation, answer).is_some() {
+        let operation = &request.operation;
+        if is_pending(operation, answer) || work_in_progress(operation, answer).is_some() {
             self.last_answer = None;
             let stuck = &session.env.shared().stuck_polls;
             if self.elapsed_at_request_s >= extended_s {
@@ -254,6 +265,24 @@ impl Poll {
     /// Pauses before the next request. Returns `false` instead if no time is left, or if more polling cannot change the result.
     pub async fn pause(&mut self, session: &Session<'_>) -> Result<bool, Stop> {
         session.env.check_interrupted()?;
+        if let Some(filling) = &mut self.filling {
+            match Box::pin(filling.pause(session)).await {
+                Progress::Filling => {
+                    self.started = Instant::now();
+                    return Ok(true);
+                }
+                Progress::Filled => self.filling = None,
+                Progress::NeverFilled => {
+                    self.is_answer_final = true;
+                    return Ok(false);
+                }
+                Progress::TooSlow => {
+                    let why = "the service is still filling an index; raise --max-wait";
+                    self.unjudged = Some(format!("{CUT_SHORT}: {}: {why}", session.at));
+                    return Ok(false);
+                }
+            }
+        }
         if self.overtime.is_none() && self.pause_within_limit(session).await? {
             return Ok(true);
         }

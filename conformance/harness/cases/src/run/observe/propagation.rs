@@ -12,16 +12,25 @@
 //! | DeleteTable | reject a restore to that name with TableAlreadyExistsException | 60 s |
 //! | UpdateContinuousBackups | describe the earlier settings | 10 s |
 //! | a new backup, export or import, or DeleteBackup | return the earlier listing, or describe the backup as DELETED | 10 s |
+//! | a write | return [earlier states](crate::stale) of items to an eventually consistent read | 30 s |
 //!
 //! If `--max-wait` is shorter than such a delay, the case is indeterminate.
 
+use std::time::Duration;
+
+use lookback_client::Request;
+use lookback_client::retry::is_read;
+
+use super::overtime::work_in_progress;
 use super::poll::Poll;
 use super::session::Session;
 use crate::case::Expectation;
 use crate::finding::{Finding, Got, Wanted};
 use crate::journal::Stop;
 use crate::json::Json;
+use crate::margins::INDEX_WITHIN_S;
 use crate::run::Answer;
+use crate::stale::{Change, ItemStates, is_eventually_consistent};
 
 /// A known kind of temporarily stale response.
 struct PropagationDelay {
@@ -131,13 +140,13 @@ fn is_unexpected_success_body(answer: &Answer, expectation: &Expectation) -> boo
     answer.is_ok() && !expectation.wants_error()
 }
 
-/// Whether the response itself says that the operation is not possible yet. Such a response is not worth observing.
-pub fn is_temporary_error(operation: &str, answer: &Answer) -> bool {
-    DELAYS.iter().any(|delay| {
-        delay.started_by.is_empty()
-            && delay.affects.contains(&operation)
-            && (delay.matches_answer)(answer, &Expectation::default())
-    })
+/// If the response itself says that the operation is not possible yet: for how many seconds that may last.
+pub fn temporary_error_s(operation: &str, answer: &Answer) -> Option<f64> {
+    let mut delays = DELAYS.iter().filter(|it| it.started_by.is_empty());
+    let delay = delays.find(|it| {
+        it.affects.contains(&operation) && (it.matches_answer)(answer, &Expectation::default())
+    })?;
+    Some(delay.within_s)
 }
 
 pub fn starts_delay(operation: &str) -> bool {
@@ -170,6 +179,11 @@ async fn delay_left_s(
     let Some((request, Some(answer))) = &session.calls.last_exchange else {
         return Ok(None);
     };
+    if is_eventually_consistent(request) && !expectation.wants_error() {
+        let may_lag = Box::pin(may_lag(session, request, answer)).await;
+        let is_repeated = session.env.journal.flag("repeats_stale_read", may_lag);
+        return Ok(is_repeated.then_some(INDEX_WITHIN_S));
+    }
     let Some(delay) = DELAYS.iter().find(|delay| {
         delay.affects.contains(&request.operation.as_str())
             && (delay.matches_answer)(answer, expectation)
@@ -190,4 +204,20 @@ async fn delay_left_s(
     let requested_at_s = session.env.clock_s().await? - answer.raw.latency.as_secs_f64().floor();
     let left_s = delay_started_s + delay.within_s - requested_at_s;
     Ok(Some(left_s).filter(|left_s| *left_s > 0.0))
+}
+
+/// Whether an eventually consistent read shows earlier states of its items, or was put off by an index that is being filled.
+async fn may_lag(session: &Session<'_>, read: &Request, answer: &Answer) -> bool {
+    let Some(response) = answer.json.as_ref().filter(|_| answer.is_ok()) else {
+        return work_in_progress(&read.operation, answer).is_some();
+    };
+    let requests = session.env.journal.current().requests();
+    let writes = requests.iter().filter(|it| !is_read(&it.operation));
+    let changes = Vec::from_iter(writes.map(|it| Change {
+        pause: Duration::ZERO,
+        request: Request::clone(it),
+    }));
+    let identities = &session.env.target.describe().identities;
+    let states = ItemStates::of(identities, &changes, read).await;
+    states.may_be_stale(response)
 }

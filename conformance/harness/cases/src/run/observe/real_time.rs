@@ -1,37 +1,19 @@
 //! Continues a poll in real time once its virtual time is used up: a service may work in threads and on real timers.
 //!
-//! While a status is pending, the poll lasts up to `wait_s_max`. Any other response has a shorter time to change, its *grace*.
+//! While a status is pending, the poll lasts up to `wait_s_max`. Any other response has a shorter time to change, its [grace](lookback_client::wait::grace).
 
-use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use lookback_client::wait::Wait;
+use lookback_client::wait::grace::{Awaited, GRACE, SHORT_GRACE};
 
+use super::filling::read_index;
 use super::poll::{STUCK_POLLS_MAX, is_item_operation, is_pending};
 use super::session::Session;
 use crate::run::Shared;
-use crate::sync::lock;
-
-/// The longest recorded delay that no status announces, that of a SYSTEM backup in its listing, is 10 s.
-const GRACE: Duration = Duration::from_secs(12);
-/// The grace of a poll that cannot fail, or whose operation is known not to need one.
-const SHORT_GRACE: Duration = Duration::from_millis(250);
-
-/// An operation is known not to need a grace if this many have run out, and none has helped.
-const FRUITLESS_GRACES_MAX: usize = 3;
-
-/// For each operation, how many graces have run out; `None` once one has helped.
-#[derive(Debug, Default)]
-pub struct Graces(Mutex<BTreeMap<String, Option<usize>>>);
-
-impl Graces {
-    fn with<T>(&self, operation: &str, action: impl FnOnce(&mut Option<usize>) -> T) -> T {
-        let mut counts = lock(&self.0);
-        action(counts.entry(operation.to_owned()).or_insert(Some(0)))
-    }
-}
+use crate::stale::is_eventually_consistent;
 
 /// The part of one poll that takes real time.
 pub struct RealTime {
@@ -41,8 +23,8 @@ pub struct RealTime {
     /// How long the wait had lasted when a change was last to be expected.
     grace_from: Duration,
     shared: Arc<Shared>,
-    /// The operation whose grace is running. If the poll ends meanwhile, the grace has helped.
-    in_grace: Option<String>,
+    /// What the running grace is for. If the poll ends meanwhile, the grace has helped.
+    in_grace: Option<Awaited>,
 }
 
 impl RealTime {
@@ -68,23 +50,23 @@ impl RealTime {
     /// Pauses before the next request. Returns `false` instead if no time is left.
     pub async fn pause(&mut self, session: &Session<'_>) -> bool {
         let operation = session.calls.last_request().map_or("", |it| &it.operation);
-        let is_pending = session.calls.last_answer().is_some_and(is_pending);
+        let is_pending = is_at_work(session);
         let expects_change = match is_pending {
             true => {
                 self.can_fail
                     && self.shared.stuck_polls.load(Ordering::Relaxed) < STUCK_POLLS_MAX
                     && !session.is_stuck_again(self.wait.elapsed())
             }
-            false => {
-                is_item_operation(operation) && session.resources.timed.may_see_expiry(session.env)
-            }
+            false => awaits_expiry(session) && session.resources.timed.may_see_expiry(session.env),
         };
         if expects_change {
             self.grace_from = self.wait.elapsed();
         }
-        let may_help = self.shared.graces.with(operation, |count| {
-            count.is_none_or(|it| it < FRUITLESS_GRACES_MAX)
-        });
+        let awaited = match session.calls.last_request() {
+            Some(read) if is_eventually_consistent(read) => Awaited::Items,
+            _ => Awaited::Response(operation.to_owned()),
+        };
+        let may_help = self.shared.graces.may_help(&awaited);
         // Once a case has found wrong items, more of them are no sign of a delay, and could not change its verdict.
         let is_settled = is_item_operation(operation)
             && session
@@ -98,18 +80,17 @@ impl RealTime {
         } else {
             SHORT_GRACE
         };
-        self.in_grace = (self.can_fail && !is_pending).then(|| operation.to_owned());
+        self.in_grace = (self.can_fail && !is_pending).then_some(awaited);
         session.env.release_slot_after(&self.wait);
         if (expects_change || self.wait.elapsed() < self.grace_from + grace)
             && self.wait.pause(session.env.target).await.is_ok()
         {
             return true;
         }
-        // A shorter limit than the grace shows nothing about the operation.
-        if self.in_grace.take().is_some() && self.wait.elapsed() >= GRACE {
+        if let Some(awaited) = self.in_grace.take() {
             self.shared
                 .graces
-                .with(operation, |count| *count = count.map(|it| it + 1));
+                .note_fruitless(awaited, self.wait.elapsed());
         }
         if self.is_cut_short(session) && !session.is_stuck_again(self.wait.elapsed()) {
             self.shared.stuck_polls.fetch_add(1, Ordering::Relaxed);
@@ -119,19 +100,32 @@ impl RealTime {
 
     /// Whether the service is still at work, and has had less real time than the case allows.
     pub fn is_cut_short(&self, session: &Session<'_>) -> bool {
-        let request = session.calls.last_request();
-        let awaits_expiry = request.is_some_and(|it| is_item_operation(&it.operation))
-            && session.resources.timed.lacks_time_for_expiry(session.env);
+        let lacks_time_for_expiry =
+            awaits_expiry(session) && session.resources.timed.lacks_time_for_expiry(session.env);
         self.can_fail
-            && (session.calls.last_answer().is_some_and(is_pending) || awaits_expiry)
+            && (is_at_work(session) || lacks_time_for_expiry)
             && self.wait.elapsed().as_secs_f64() < self.within_s
     }
 }
 
+/// Whether the last response says that the service is still working on something.
+fn is_at_work(session: &Session<'_>) -> bool {
+    match &session.calls.last_exchange {
+        Some((request, Some(answer))) => is_pending(&request.operation, answer),
+        _ => false,
+    }
+}
+
+/// Whether the poll may be waiting for the deletion of expired items. That is awaited on their table, which an index only follows.
+fn awaits_expiry(session: &Session<'_>) -> bool {
+    let request = session.calls.last_request();
+    request.is_some_and(|it| is_item_operation(&it.operation) && read_index(it).is_none())
+}
+
 impl Drop for RealTime {
     fn drop(&mut self) {
-        if let Some(operation) = &self.in_grace {
-            self.shared.graces.with(operation, |count| *count = None);
+        if let Some(awaited) = self.in_grace.take() {
+            self.shared.graces.note_help(awaited);
         }
     }
 }

@@ -1,85 +1,62 @@
-//! Fills up a short page of a listing. A service may end a page at any entry, so a case must not see where it did.
+//! Fills up a [short page](lookback_client::pagination::short_page), so that a case does not see where the service has ended it.
 
-use lookback_client::pagination::Cursors;
-use lookback_client::{Request, adapt_headers};
-use serde_json::{Value, json};
+use lookback_client::Request;
+use lookback_client::pagination::short_page::ShortPage;
 
 use super::assembled::Assembled;
 use super::session::Session;
+use crate::case::CallStep;
+use crate::finding::Finding;
 use crate::journal::Stop;
+use crate::json::Json;
 use crate::run::Answer;
 use crate::stored::recording::Added;
 
-/// A List operation: the fields with its entries, the cursor of a response, that of a request, and the limit; and the default
-/// limit.
-#[rustfmt::skip]
-const LISTINGS: [(&str, [&str; 4], usize); 5] = [
-    ("ListBackups", ["BackupSummaries", "LastEvaluatedBackupArn", "ExclusiveStartBackupArn", "Limit"], 100),
-    ("ListExports", ["ExportSummaries", "NextToken", "NextToken", "MaxResults"], 10),
-    ("ListImports", ["ImportSummaryList", "NextToken", "NextToken", "PageSize"], 10),
-    ("ListTables", ["TableNames", "LastEvaluatedTableName", "ExclusiveStartTableName", "Limit"], 100),
-    ("ListTagsOfResource", ["Tags", "NextToken", "NextToken", ""], usize::MAX),
-];
-
 /// The one clause that a short page breaks: a limit counts entries after the filters.
 const FULL_PAGES_CLAUSE: &str = "LIST-BACKUPS-021";
+/// How often a step that is about the size of a page asks for a full one.
+pub const FULL_PAGE_TRIES: usize = 10;
 
-/// Appends the following pages to `first`, until it has as many entries as its request allows or the listing ends. If they
+/// Whether a step tests where a Query or a Scan is cut at 1 MB: it sets no limit, and yet expects or uses a cursor. Such a page cannot be
+/// filled up, because no response says how much was read.
+pub fn is_about_page_size(step: &CallStep) -> bool {
+    let pattern = step.expect.as_ref().and_then(|it| it.body.as_ref());
+    let expects_cursor = pattern.is_some_and(|it| it.has("LastEvaluatedKey"));
+    let binds_cursor = step.bind.values().any(|it| it == "/LastEvaluatedKey");
+    !step.input.has("Limit") && (expects_cursor || binds_cursor)
+}
+
+/// Whether a page differs from its expectation only in the consumed capacity, which is unknown because it was filled up.
+pub fn lacks_only_capacity(page: &Answer, differences: &[Finding]) -> bool {
+    let is_of_capacity = |it: &Finding| {
+        it.pointer()
+            .is_some_and(|it| it.starts_with("/ConsumedCapacity"))
+    };
+    Assembled::of(page) == Some(Assembled::Pages) && differences.iter().all(is_of_capacity)
+}
+
+/// Appends the following pages to `first`, until it has as many entries as its request allows or the pages end. If they
 /// cannot be read, `first` is judged as it is.
 pub async fn fill_page(
     session: &mut Session<'_>,
     request: &Request,
     first: Answer,
 ) -> Result<Answer, Stop> {
-    let listing = LISTINGS
-        .iter()
-        .find(|(operation, ..)| *operation == request.operation);
-    let Some((_, [entries, cursor, start, limit], default)) = listing else {
+    let Some(mut page) = ShortPage::of(request, &first) else {
         return Ok(first);
     };
-    let (Some(Value::Object(mut page)), Ok(Value::Object(mut input))) =
-        (first.json.clone(), serde_json::from_slice(&request.body))
-    else {
-        return Ok(first);
-    };
-    let given_limit = input.get(*limit).and_then(Value::as_u64);
-    let wanted = given_limit.map_or(*default, |it| it as usize);
-    let list = |page: Option<&Value>| page.and_then(Value::as_array).cloned().unwrap_or_default();
-    let (mut listed, mut cursors) = (list(page.get(*entries)), Cursors::default());
-    let is_short =
-        listed.len() < wanted && lookback_client::pagination::cursor(page.get(*cursor)).is_some();
     let (program, journal) = (session.env.program, session.env.journal);
     let is_under_test = program.clauses.iter().any(|it| it == FULL_PAGES_CLAUSE);
-    if !journal.does(Added::FILLED_PAGES, is_short && !is_under_test) {
+    if !journal.does(Added::FILLED_PAGES, !is_under_test) {
         return Ok(first);
     }
-    while listed.len() < wanted {
-        match cursors.follow(page.get(*cursor), listed.len()) {
-            Ok(Some(next)) => input.insert((*start).to_owned(), next),
-            Ok(None) => break,
-            Err(_) => return Ok(first),
-        };
-        if given_limit.is_some() {
-            input.insert((*limit).to_owned(), json!(wanted - listed.len()));
-        }
-        let body = json!(input).to_string().into_bytes();
-        let answer = session
-            .send(Request {
-                body,
-                ..request.clone()
-            })
-            .await?;
-        let (true, Some(Value::Object(next))) = (answer.is_ok(), answer.json) else {
-            return Ok(first);
-        };
-        listed.extend(list(next.get(*entries)));
-        page = next;
+    while let Some(next) = page.next_request() {
+        // `send` leaves a long page unparsed.
+        page.add(Answer::new(session.send(next).await?.raw));
     }
-    page.insert((*entries).to_owned(), Value::Array(listed));
-    let (mut raw, body) = (first.raw, json!(page).to_string().into_bytes());
-    adapt_headers(&mut raw.headers, &raw.body, &body);
-    raw.body = body;
-    let filled = Assembled::Pages.marked(Answer::new(raw));
-    session.calls.last_exchange = Some((request.clone(), Some(filled.clone())));
-    Ok(filled)
+    let judged = page
+        .filled()
+        .map_or(first, |it| Assembled::Pages.marked(it));
+    session.calls.last_exchange = Some((request.clone(), Some(judged.clone())));
+    Ok(judged)
 }

@@ -13,6 +13,7 @@ use lookback_client::Request;
 use lookback_client::ledger::created_table_pointer;
 use lookback_launch::unfinished::{self, Examination};
 use lookback_protocol::wire::Operation;
+use lookback_reporting::incidents::Incident;
 use tokio::time::Instant;
 
 use super::env::Env;
@@ -68,6 +69,10 @@ fn subject(request: &Request) -> Option<String> {
     let input =
         (is_listing || request.operation.starts_with("Describe")).then(|| body_of(request))?;
     Some(SUBJECTS.iter().find_map(|it| input.text(it))?.to_owned())
+}
+
+fn suspected_incident(poll: &Request, answer: &Answer) -> Option<Incident> {
+    unfinished::incident(&poll.operation, answer.json.as_ref()?)
 }
 
 /// A short case of the catalogue that starts a job of this operation, and waits for its items.
@@ -161,21 +166,39 @@ impl Session<'_> {
     /// Examines the work of the last request, whose poll has run out after `waited` in real time, and logs it if it never ends.
     /// `has_had_time` says that the case's own limit or a comparable job shows that time to be enough.
     pub(super) async fn examine_work(&self, waited: Duration, has_had_time: bool) -> Examination {
+        match &self.calls.last_exchange {
+            Some((poll, Some(answer))) => self.examine(poll, answer, waited, has_had_time).await,
+            _ => Examination::Unknown,
+        }
+    }
+
+    /// Whether the run has already found that work of the kind that this response describes never ends.
+    pub(super) fn has_logged_as_endless(&self, poll: &Request, answer: &Answer) -> bool {
+        let logged = self.env.shared().incidents.incidents();
+        suspected_incident(poll, answer)
+            .is_some_and(|suspected| logged.iter().any(|it| it.title == suspected.title))
+    }
+
+    /// Like [`Self::examine_work`], for the work that `answer` describes.
+    pub(super) async fn examine(
+        &self,
+        poll: &Request,
+        answer: &Answer,
+        waited: Duration,
+        has_had_time: bool,
+    ) -> Examination {
         let real_time_min = match self.env.program.has_bulk_data() {
             true => BULK_REAL_TIME_MIN,
             false => unfinished::REAL_TIME_MIN,
         };
         let is_due = self.env.may_need_real_time() && (has_had_time || waited >= real_time_min);
-        let Some((poll, Some(answer))) = self.calls.last_exchange.as_ref().filter(|_| is_due)
-        else {
+        if !is_due {
             return Examination::Unknown;
-        };
+        }
         let log = &self.env.shared().incidents;
-        let suspected = answer.json.as_ref();
-        let suspected = suspected.and_then(|it| unfinished::incident(&poll.operation, it));
-        let examination = match suspected {
+        let examination = match suspected_incident(poll, answer) {
             // Shrinking meets one defect many times, and each examination takes seconds and uses up a process.
-            Some(incident) if log.incidents().iter().any(|it| it.title == incident.title) => {
+            Some(incident) if self.has_logged_as_endless(poll, answer) => {
                 Examination::NeverEnds(incident)
             }
             _ => unfinished::examine(self.env.service, poll).await,

@@ -14,6 +14,7 @@
 use std::collections::BTreeSet;
 
 use lookback_client::Target;
+use lookback_client::retry::{ATTEMPTS_MAX, STRIKES_MAX};
 
 use super::case::run_attempt;
 use super::slots::Slot;
@@ -25,10 +26,6 @@ use crate::run::observe::env::Env;
 use crate::run::observe::transient::{DurationCheck, TransientStatus};
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 
-/// The maximum number of attempts per case.
-const ATTEMPTS_MAX: usize = 10;
-/// In how many consecutive attempts a step has to get HTTP 500 to fail.
-const CONSECUTIVE_500S_MAX: usize = 4;
 /// Each further attempt adds this to the number in the case's resource names. It exceeds the number of cases in any run, so names
 /// stay unique.
 const CASE_NUMBER_STRIDE: usize = 100_000;
@@ -40,7 +37,7 @@ pub(super) const NUMBER_SPAN: usize = ATTEMPTS_MAX * CASE_NUMBER_STRIDE;
 pub struct AmbiguousWrite {
     /// The position of the step, as indices into the case's nested steps.
     pub path: Vec<usize>,
-    /// The failure to report if the step gets a server error in [`CONSECUTIVE_500S_MAX`] consecutive attempts, the last time
+    /// The failure to report if the step gets a server error in [`STRIKES_MAX`] consecutive attempts, the last time
     /// HTTP 500.
     pub failure: Findings,
     /// The HTTP status of the server error, or 0 without a response.
@@ -248,7 +245,7 @@ impl Attempt {
             _ => 1,
         };
 
-        if consecutive_500s >= CONSECUTIVE_500S_MAX && status == 500 {
+        if consecutive_500s >= STRIKES_MAX && status == 500 {
             let failure = failure_up_to_step(env.program, path.first().copied(), failure, &mut run);
             return run.failed(failure, None);
         }
@@ -270,7 +267,7 @@ impl Attempt {
                 ..run
             };
         }
-        if consecutive_500s < CONSECUTIVE_500S_MAX {
+        if consecutive_500s < STRIKES_MAX {
             self.next_plan = Some(AttemptPlan {
                 server_error_streak: Some((path, consecutive_500s)),
                 ..self.plan.clone()

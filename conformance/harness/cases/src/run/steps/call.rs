@@ -1,5 +1,6 @@
 //! The `call` step: sends one request exactly as written, and checks, polls or records the response.
 
+use lookback_client::pagination::short_page::ShortPage;
 use lookback_client::{Caller, Request};
 use serde_json::Value;
 
@@ -16,9 +17,11 @@ use crate::judge::response;
 use crate::run::Answer;
 use crate::run::observe::detour::past_rejected_lookup;
 use crate::run::observe::poll::Poll;
-use crate::run::observe::propagation::wait_for_propagation;
+use crate::run::observe::propagation::{temporary_error_s, wait_for_propagation};
 use crate::run::observe::session::Session;
-use crate::run::observe::short_page::fill_page;
+use crate::run::observe::short_page::{
+    FULL_PAGE_TRIES, fill_page, is_about_page_size, lacks_only_capacity,
+};
 use crate::run::observe::transient::{
     TransientStatus, ignoring_backup_progress, run_control_attempt, verify_status_held,
 };
@@ -90,6 +93,7 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
 /// Sends the request of a step. A throttle, a quota error or an HTTP 5xx is returned without a retry if the step expects it.
 async fn send_step_request(
     session: &mut Session<'_>,
+    step: &CallStep,
     request: &Request,
     expectation: &Expectation,
 ) -> Result<Answer, Stop> {
@@ -98,15 +102,28 @@ async fn send_step_request(
         || answer.error() == Some("LimitExceededException")
     {
         true if crate::run::observe::throttling::is_caused_by_job(program, request, answer) => true,
+        // A step that expects a cancelled transaction means another reason.
+        true if answer.is_throttled_transaction() => false,
         true => answer
             .error()
             .is_some_and(|error| expectation.allows_error(error)),
         false => answer.is_server_error() && response::findings(expectation, answer).is_empty(),
     };
 
-    let answer = session.exchange(request, Some(&is_expected)).await?;
-    let answer = past_rejected_lookup(session, request, answer).await?;
-    fill_page(session, request, answer).await
+    let mut answer = session.exchange(request, Some(&is_expected)).await?;
+    if !is_about_page_size(step) {
+        let answer = past_rejected_lookup(session, request, answer).await?;
+        return fill_page(session, request, answer).await;
+    }
+    for _ in 1..FULL_PAGE_TRIES {
+        let may_be_short = ShortPage::of(request, &answer).is_some()
+            && !response::findings(expectation, &answer).is_empty();
+        if !session.env.journal.flag("asks_for_full_page", may_be_short) {
+            break;
+        }
+        answer = session.exchange(request, Some(&is_expected)).await?;
+    }
+    Ok(answer)
 }
 
 async fn call_once(
@@ -123,10 +140,10 @@ async fn call_once(
     }
     let mut propagation_poll = None;
     loop {
-        let answer = send_step_request(session, request, &expectation).await?;
+        let answer = send_step_request(session, step, request, &expectation).await?;
         if step.observe {
             session.check_supported(request, &answer)?;
-            if crate::run::observe::propagation::is_temporary_error(&step.call, &answer)
+            if temporary_error_s(&step.call, &answer).is_some()
                 && wait_for_propagation(session, &expectation, &mut propagation_poll).await?
             {
                 continue;
@@ -149,6 +166,11 @@ async fn call_once(
             return Ok(answer);
         }
         session.check_supported(request, &answer)?;
+        if lacks_only_capacity(&answer, &differences) {
+            let why =
+                "the service has ended a page early, so the capacity of a full one is unknown";
+            return Err(Stop::StateNotReached(format!("{NOT_SHOWN}{why}")));
+        }
         stop_after_early_expiry(session, request, &answer).await?;
         // The mismatch may only mean that the short-lived status ended before the request arrived, so check that. A
         // persistent HTTP 500 needs no check: it is a failure whatever the resource's status is.
@@ -209,7 +231,7 @@ async fn poll_until(
     let is_last = session.at.path == [session.env.program.steps.len().saturating_sub(1)];
     let mut unseen = transient.filter(|it| is_last && it.is_watched_by(step));
     loop {
-        let answer = send_step_request(session, request, &expectation).await?;
+        let answer = send_step_request(session, step, request, &expectation).await?;
         let differences = response::findings(&expectation, &answer);
         if differences.is_empty() {
             return unseen.map_or(Ok(answer), |it| Err(it.missed_status_stop(step)));
