@@ -176,7 +176,10 @@ async fn a_failure_beside_other_work_names_the_least_of_it() {
 #[tokio::test(start_paused = true)]
 async fn a_second_run_that_ends_before_the_check_says_nothing_about_it() {
     let steps =
-        json!([{ "call": "ListExports", "bind": { "all": "" } }, { "call": "ListExports" }]);
+        json!([
+        { "call": "ListExports", "bind": { "all": "/ExportSummaries" } },
+        { "call": "ListExports", "expect": { "body": { "ExportSummaries": "${all}" } } },
+    ]);
     // The first run fails at its second step, and the second run at its first.
     let service = Service::new(|operations, _| matches!(count(operations, "ListExports"), 2 | 3));
     let result = check(service, &[&case("z", steps)]).await;
