@@ -175,8 +175,7 @@ async fn a_failure_beside_other_work_names_the_least_of_it() {
 
 #[tokio::test(start_paused = true)]
 async fn a_second_run_that_ends_before_the_check_says_nothing_about_it() {
-    let steps =
-        json!([
+    let steps = json!([
         { "call": "ListExports", "bind": { "all": "/ExportSummaries" } },
         { "call": "ListExports", "expect": { "body": { "ExportSummaries": "${all}" } } },
     ]);

@@ -213,6 +213,7 @@ mod tests {
                 expected: "ValidationException: one".to_owned(),
                 found: format!("ValidationException: {found}"),
             },
+            is_flaky: false,
             judged: None,
             expected: String::new(),
             found: String::new(),

@@ -124,6 +124,9 @@ impl CauseReport {
         let mut story = Story::new(cause.severity(), title);
         story.events = cause.events(self.first_request());
         story.sides(&expected, &[("got", &got)]);
+        if self.is_flaky && self.examples.len() == 1 {
+            story.fact("flaky", "it did not happen again");
+        }
         story
     }
 

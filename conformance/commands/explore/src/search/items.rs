@@ -9,8 +9,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use futures::StreamExt as _;
 use lookback_command::Shard;
 
-use super::confirm::items::withdraw_effects_of_timers;
+use super::confirm::items::examine;
 use crate::judge::items::Pair;
+use crate::judge::items::difference::Kind;
 use crate::judge::items::results::CampaignResult;
 use crate::run::joined;
 use crate::run::side::WAIT_MAX;
@@ -68,7 +69,10 @@ pub async fn explore_saving(
             break;
         };
         // After Ctrl-C, Lookback itself stops a service that does not answer.
-        if program_result.lost.is_some() && control.ended.load(Ordering::Relaxed) {
+        let mut differences = program_result.differences.iter();
+        let lacks_answers = program_result.lost.is_some()
+            || differences.any(|it| it.cause.kind == Kind::Unanswered);
+        if lacks_answers && control.ended.load(Ordering::Relaxed) {
             result.interrupted = true;
             break;
         }
@@ -84,11 +88,17 @@ pub async fn explore_saving(
         for incident in program_result.left_out.drain(..) {
             control.incidents.add(incident);
         }
-        if control.confirms && control.has_unmoved_timers && !program_result.differences.is_empty()
-        {
+        if control.confirms && !program_result.differences.is_empty() {
             let program = plan.program(number);
-            let differences = &mut program_result.differences;
-            withdraw_effects_of_timers(pair, control, number, &program, differences, &result).await;
+            examine(
+                pair,
+                control,
+                number,
+                &program,
+                &mut program_result,
+                &mut result,
+            )
+            .await;
         }
         result.add(pair, number, program_result);
         if let Some(drafts) = drafts {

@@ -248,7 +248,7 @@ impl Explorer {
         summary: &mut Summary,
         drafts: Option<&Drafts>,
     ) -> ReplayOutcome {
-        summary.count_saved_failure(findings);
+        summary.count_saved_failure(case, findings);
         let recurrence = Recurrence::of(case, findings);
         let finding = recurrence.report_entry(case, findings, detail);
         let outcome = match recurrence {

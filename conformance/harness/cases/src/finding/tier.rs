@@ -4,10 +4,11 @@ use std::str::FromStr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use lookback_client::access::Access;
 
-use super::{Finding, Kind, Place, ReadBy, StepKind, Wanted};
+use super::{Finding, Got, Kind, Place, ReadBy, StepKind, Wanted};
 
 /// The fields of the responses to reads that hold or count the items.
 pub(crate) const ITEM_FIELDS: [&str; 4] = ["Item", "Items", "Responses", "Count"];
@@ -70,6 +71,16 @@ impl Finding {
             _ if is_message || is_unknown_field => Some(Tier::Wording),
             _ => Some(Tier::Behaviour),
         }
+    }
+
+    /// Whether an export lacks a manifest, without which no consumer finds its items.
+    pub fn lacks_manifest(&self) -> bool {
+        let is_of_export = self.step.kind == StepKind::Export
+            || self.assertion.as_ref().is_some_and(|it| it.is_of_files);
+        let is_of_manifest = matches!(self.pointer(), Some("/files" | "/summary"));
+        is_of_export
+            && is_of_manifest
+            && [Got::Nothing, Got::of(Some(&Value::Null))].contains(&self.got)
     }
 
     fn is_about_items(&self) -> bool {

@@ -132,10 +132,40 @@ fn a_folder_stands_for_its_case_files() {
 }
 
 #[test]
-fn a_case_that_passes_only_in_its_second_run_is_named() {
+fn a_failure_that_a_process_has_only_once_fails_the_run() {
     let options = "--lacks movable-clock --case ttl/enabling-is-echoed-and-described --case wire/checksum-is-right";
     let command = service::command("rejects-once=UpdateTimeToLive;");
     let ran = run("check", &command, options);
-    let named = labelled(&ran.out, &["unsteady"]);
-    assert!(named.contains("ttl/enabling-"), "{}{}", ran.out, ran.err);
+    assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
+    assert!(ran.out.contains("FAIL  ttl/enabling-"), "{}", ran.out);
+}
+
+#[test]
+fn a_saved_case_keeps_the_other_program_that_its_failure_needs() {
+    let folder = tempfile::tempdir().unwrap();
+    let (broken, folder) = (
+        service::command("protocol backs-up-for-one"),
+        folder.path().display(),
+    );
+    let options =
+        format!("--focus recovery --seed 7 --steps 0 --jobs 1 --small-data --regressions {folder}");
+    let found = run("explore", &broken, &options);
+    assert!(
+        found
+            .out
+            .contains("it passes alone, and fails with 1 other program"),
+        "{}{}",
+        found.out,
+        found.err
+    );
+    for (command, status) in [(broken, 1), (service::command("protocol"), 0)] {
+        let replayed = run("check", &command, &format!("--case-file {folder}"));
+        assert_eq!(
+            replayed.status,
+            Some(status),
+            "{}{}",
+            replayed.out,
+            replayed.err
+        );
+    }
 }

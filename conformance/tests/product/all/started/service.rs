@@ -275,6 +275,16 @@ impl Front {
             && !was_seen("a backup".to_owned())
         {
             (operation != "CreateBackup").then_some("BackupNotFoundException")
+        } else if self.traits.contains("backs-up-for-one") && operation == "CreateBackup" {
+            // The tables of a program have the same prefix, which ends with its number.
+            let table = input["TableName"].as_str().unwrap_or_default();
+            let name = table.rsplit('/').next().unwrap_or_default();
+            let prefix = name.rsplit_once('-').unwrap_or_default().0;
+            let is_first = !was_seen("a backup".to_owned());
+            let key = format!("backups of {prefix}");
+            let is_allowed =
+                self.jobs.lock().unwrap().contains_key(&key) || (is_first && !was_seen(key));
+            (!is_allowed).then_some("ValidationException")
         } else if self.traits.contains(&format!("rejects-once={operation};"))
             && !was_seen(operation.to_owned())
         {

@@ -1,4 +1,4 @@
-//! A finding counts only once its case has passed on the model, and failed again by its own fault.
+//! A finding counts if its case passes on the model, and a second run only explains it.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -60,4 +60,88 @@ async fn the_account_is_known_although_a_disconnect_takes_the_first_response() {
     settings.faults = vec![Fault::Disconnect];
     let run = explore(Arc::new(move || Arc::new(model())), settings).await;
     assert_eq!(run.exit_status(), 0, "{}", run.recovery);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_wrong_response_that_does_not_repeat_fails_as_flaky() {
+    static HAS_STRUCK: AtomicBool = AtomicBool::new(false);
+    let rejects_once: Defect = |_, operation, _| {
+        let strikes = operation == "ListExports" && !HAS_STRUCK.swap(true, Ordering::Relaxed);
+        strikes.then(|| (400, json!({ "__type": "x#ValidationException" })))
+    };
+    let run = explore(service(rejects_once), settings(0)).await;
+    assert_eq!(run.exit_status(), 1, "{}", run.recovery);
+    assert!(
+        run.recovery.findings[0].detail.starts_with("flaky"),
+        "{}",
+        run.recovery
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_case_of_a_defect_of_the_afternoon_fails_whenever_it_is_replayed() {
+    const HOUR_US: i64 = 3_600_000_000;
+    let rests_after_noon: Defect = |now_us, operation, _| {
+        let strikes = operation == "CreateBackup" && now_us / HOUR_US % 24 >= 12;
+        strikes.then(|| (400, json!({ "__type": "x#ValidationException" })))
+    };
+    let run = explore(service(rests_after_noon), settings(0)).await;
+    let is_flaky = |it: &Finding| it.detail.starts_with("flaky");
+    assert!(
+        !run.recovery.findings.iter().any(is_flaky),
+        "{}",
+        run.recovery
+    );
+    let case = saved_case(rests_after_noon, run, |it| {
+        it.cause.contains("CreateBackup")
+    })
+    .await;
+    assert!(
+        case.source["found"].get("pytest_crc").is_none(),
+        "{}",
+        case.source
+    );
+    for hour in [0, 6, 12, 18] {
+        let target = service(rests_after_noon)();
+        target
+            .wait(std::time::Duration::from_secs(hour * 3_600))
+            .await
+            .unwrap();
+        let (explorer, mut summary) = (
+            Explorer::new(Arc::new(move || target.clone()), settings(0)),
+            Summary::default(),
+        );
+        explorer
+            .replay(std::slice::from_ref(&case), &mut summary)
+            .await;
+        assert!(summary.has_new_findings(), "{hour}: {}", case.source);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn manifests_that_are_never_written_are_not_flaky_and_count_against_their_paths() {
+    let without_manifests = || -> Arc<dyn Target> {
+        let mut target = ModifiedTarget::new(service(NO_DEFECT)());
+        target.edit_objects = Some(Arc::new(|objects| {
+            objects.retain(|key, _| key.ends_with(".gz"))
+        }));
+        Arc::new(target)
+    };
+    let run = explore(Arc::new(without_manifests), settings(0))
+        .await
+        .recovery;
+    let of_manifests = run
+        .findings
+        .iter()
+        .filter(|it| it.cause.contains("lacks manifest-"));
+    assert_eq!(of_manifests.count(), 2, "{run}");
+    assert!(
+        !run.findings.iter().any(|it| it.detail.starts_with("flaky")),
+        "{run}"
+    );
+    assert_eq!(run.not_compared, [""; 0]);
+    for (name, counts) in run.table_of_paths() {
+        let counts = counts.unwrap();
+        assert_eq!(counts.no_data > 0, name.ends_with("export"), "{name}");
+    }
 }

@@ -65,6 +65,8 @@ pub struct CampaignResult {
     pub interrupted: bool,
     /// Set if the run ended early, and without a verdict, because a wait timed out. It says what the run was waiting for.
     pub timed_out: Option<String>,
+    /// The causes whose first difference did not come again in a second run.
+    pub flaky: BTreeSet<Cause>,
 }
 
 impl CampaignResult {
@@ -140,8 +142,8 @@ pub struct Report {
     pub causes: Vec<CauseReport>,
     /// The operations and parameters that were used.
     pub coverage: Coverage,
-    /// What the run has left untested or undecided: parameters that were never used, a wait that timed out, or a difference that a rerun
-    /// did not reproduce. Any such gap prevents a pass.
+    /// What the run has left untested or undecided: parameters that were never used, or a wait that timed out.
+    /// Any such gap prevents a pass.
     pub gaps: Vec<String>,
     /// Why the run ended early, usually because the target became unreachable.
     pub lost: Option<String>,
@@ -168,6 +170,9 @@ pub struct CauseReport {
     pub found: String,
     /// Every request with this cause, in program order.
     pub examples: Vec<Example>,
+    /// Whether the first request got the right response in a second run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_flaky: bool,
 }
 
 /// The description of a run.
@@ -196,6 +201,7 @@ impl Report {
         let mut causes = Vec::new();
         for ((classification, cause), occurrences) in result.causes {
             causes.push(CauseReport {
+                is_flaky: result.flaky.contains(&cause),
                 cause,
                 judged: classification,
                 expected: occurrences.first.expected,
@@ -309,6 +315,7 @@ impl CauseReport {
             (&self.cause.expected, &self.cause.found)
         };
         Self {
+            is_flaky: self.is_flaky,
             cause: self.cause.clone(),
             judged: classification,
             expected: expected.clone(),

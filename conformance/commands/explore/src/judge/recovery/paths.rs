@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::finding::{Blamed, Findings, RecoveryPath, Tier};
-use lookback_cases::program::Action;
+use lookback_cases::finding::{self, Blamed, Findings, RecoveryPath, Tier};
+use lookback_cases::program::{Action, Program};
 use lookback_gate::evidence::Coverage;
 use lookback_machine::{Feature, Origin};
 use serde::{Deserialize, Serialize};
@@ -65,6 +65,15 @@ impl Execution {
                     returned,
                 });
             }
+            if own_losses.is_empty() && self.lacks_manifest_at(step) {
+                let path = origin.path;
+                judged.push(JudgedRecovery {
+                    path,
+                    origin,
+                    returned: Returned::Nothing,
+                });
+                continue;
+            }
             // A step whose wrong items were dismissed as a possible consequence of an earlier loss counts as neither right nor wrong.
             let has_wrong_items = wrong_items.iter().any(|it| it.step.index == Some(step));
             if has_wrong_items && own_losses.is_empty() {
@@ -79,6 +88,13 @@ impl Execution {
             }
         }
         judged
+    }
+
+    fn lacks_manifest_at(&self, step: usize) -> bool {
+        let is_at_step =
+            |it: &finding::Finding| it.assertion.as_ref().is_some_and(|it| it.step == step);
+        let mut of_fields = self.run.trail.further_findings.iter();
+        of_fields.any(|it| is_at_step(it) && it.lacks_manifest())
     }
 }
 
@@ -156,7 +172,7 @@ impl Summary {
     }
 
     /// Counts a failing saved case, once in the row of each path (or the live table) that its `findings` blame for lost or wrong items.
-    pub(crate) fn count_saved_failure(&mut self, findings: &Findings) {
+    pub(crate) fn count_saved_failure(&mut self, case: &Program, findings: &Findings) {
         // For each blamed row, whether any of its findings shows wrong items. Otherwise it has returned no items at all.
         let mut blamed_rows = BTreeMap::new();
         for finding in findings.counted() {
@@ -165,6 +181,16 @@ impl Summary {
                     .entry(row_name(finding.recovery_path()))
                     .or_insert(false);
                 *has_wrong_items |= finding.shows_wrong_items();
+            } else if finding.lacks_manifest() {
+                let step = finding
+                    .step
+                    .index
+                    .and_then(|it| Some((it, case.steps.get(it)?)));
+                let path = step
+                    .and_then(|(index, step)| RecoveryPath::of_compared_items(case, index, step));
+                blamed_rows
+                    .entry(row_name(path.or(Some(RecoveryPath::Export))))
+                    .or_insert(false);
             }
         }
         for (name, has_wrong_items) in blamed_rows {
@@ -217,7 +243,7 @@ impl Summary {
 
 #[cfg(test)]
 mod tests {
-    use lookback_cases::finding::{self, Got, StepKind, Wanted};
+    use lookback_cases::finding::{Got, StepKind, Wanted};
 
     use super::*;
 
@@ -232,7 +258,7 @@ mod tests {
         let mut loss = finding::Finding::at("", Wanted::words("the item"), Got::Nothing);
         loss.step.kind = StepKind::Items { reads_index: false };
         loss.blamed = Blamed::Path(RecoveryPath::Import);
-        summary.count_saved_failure(&Findings(vec![loss]));
+        summary.count_saved_failure(&Program::default(), &Findings(vec![loss]));
         let row = ("import", Some(PathCounts { wrong: 1, ..probe }));
         assert!(summary.table_of_paths().contains(&row));
     }

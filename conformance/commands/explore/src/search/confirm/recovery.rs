@@ -13,7 +13,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use lookback_cases::finding::Harm;
+use lookback_cases::finding::{self, Harm};
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, TargetLost};
 use lookback_cases::verdict::trail::CheckId;
@@ -201,6 +201,11 @@ impl Explorer {
         options: Options,
     ) -> Result<Explained, TargetLost> {
         let engine = self.engine(options, self.reruns());
+        // The comparison that has found a wrong field is made again too, and not only the step that stands for it.
+        let program = &Program {
+            compares_fields: failure.finding().assertion.is_some(),
+            ..program.clone()
+        };
         let explaining = engine.explain(program, company, |rerun| recheck(rerun, program, failure));
         let (explained, rerun) = Box::pin(explaining).await?;
         let has_shown_nothing =
@@ -252,6 +257,11 @@ fn recheck(rerun: &CaseResult, program: &Program, first: &Failure) -> Recheck {
     };
     let mut failures = rerun.failure.iter().flat_map(Failure::all_of);
     if failures.any(|it| it.finding().step.index == step || it.is_like(first)) {
+        return Recheck::Failed;
+    }
+    let topic = |it: &finding::Finding| Some(it.assertion.as_ref()?.topic.clone());
+    let mut wrong_fields = rerun.trail.further_findings.iter().filter_map(topic);
+    if wrong_fields.any(|it| Some(it) == topic(finding)) {
         return Recheck::Failed;
     }
     let is_outage = finding.harm().is_some_and(Harm::is_outage);
