@@ -18,7 +18,6 @@ mod repeat;
 mod shrink;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use lookback_cases::baseline::table_probe;
@@ -48,8 +47,6 @@ pub struct Builds<'a> {
     control: &'a CampaignControl,
     driver: Driver<'static, Run>,
     state: Mutex<State>,
-    /// Whether the processes of the search have been stopped.
-    are_stopped: AtomicBool,
 }
 
 #[derive(Default)]
@@ -126,7 +123,6 @@ impl<'a> Builds<'a> {
             control,
             driver: Driver::new(rules),
             state: Mutex::default(),
-            are_stopped: AtomicBool::new(false),
         }
     }
 

@@ -288,6 +288,21 @@ impl Pool {
         }
     }
 
+    /// Logs the crashes that no request has noticed.
+    pub async fn look_for_crashes(&self) {
+        if let Some((launcher, _)) = &self.started {
+            launcher.look_for_crashes().await;
+        }
+    }
+
+    /// Stops every process of a started service, also those of [renewed](Self::renewed) pools, which completes its incidents.
+    pub async fn stop_all(&self) {
+        if let Some((launcher, _)) = &self.started {
+            launcher.stop_all().await;
+        }
+        self.stop_available().await;
+    }
+
     /// A pool with a fresh process, for repeating one program or a whole run on a clean store. It is this pool if Lookback cannot
     /// start a process with a store of its own.
     ///

@@ -205,7 +205,6 @@ async fn compare_accepting(
                 prefix: "lb-test".to_owned(),
                 tears_down: false,
             },
-            launcher: None,
         }
     };
     let plan = Plan {

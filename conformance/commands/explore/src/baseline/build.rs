@@ -10,7 +10,6 @@ use lookback_cases::run::CaseResult;
 use lookback_command::CommandError;
 use lookback_engine::baseline::SampleRun;
 use lookback_gate::baseline::Scope;
-use lookback_launch::started::Launcher;
 use lookback_traffic::program::Program as ItemProgram;
 
 use crate::draw::Drawn;
@@ -30,8 +29,6 @@ pub struct Build {
     pub explorer: Explorer,
     /// This build, paired with the reference service that gives the expected responses to item programs.
     pub pair: Pair,
-    /// Set if Lookback has started the build.
-    pub launcher: Option<Launcher>,
 }
 
 /// A program or saved case that runs on both builds.
@@ -208,33 +205,13 @@ impl Build {
     /// The same build in a new process, or in its present one if Lookback cannot start another. Reruns use this so that behaviour which
     /// varies between processes is not mistaken for a difference between the builds. `scope` says whether the process will rerun one sample
     /// or the whole search.
-    pub(super) async fn renewed(
-        &self,
-        scope: Scope,
-        is_stopped: bool,
-    ) -> Result<Self, CommandError> {
-        let explorer = match &self.launcher {
-            Some(launcher) if is_stopped => self.started_again(launcher).await,
-            _ => self.explorer.renewed(scope).await,
-        };
+    pub(super) async fn renewed(&self, scope: Scope) -> Result<Self, CommandError> {
+        let explorer = self.explorer.renewed(scope).await;
         Ok(Self {
             name: self.name,
             explorer: explorer.map_err(|why| self.error(why))?,
             pair: self.pair.clone(),
-            launcher: self.launcher.clone(),
         })
-    }
-
-    async fn started_again(&self, launcher: &Launcher) -> Result<Explorer, CommandError> {
-        let instance = Box::pin(launcher.start()).await?;
-        instance.keep_running();
-        let (jobs, settings) = (Some(self.jobs()), self.explorer.settings().clone());
-        Ok(Explorer::started(
-            launcher.clone(),
-            instance,
-            jobs,
-            settings,
-        ))
     }
 
     /// How many samples run at once. If Lookback starts a process of the service for each running program, `count_max` is the limit on

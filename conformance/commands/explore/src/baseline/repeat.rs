@@ -71,11 +71,7 @@ impl Builds<'_> {
         if self.has_given_up() {
             return Ok(false);
         }
-        let are_stopped = self.are_stopped.load(Ordering::Relaxed);
-        let renewed = futures::try_join!(
-            self.baseline.renewed(scope, are_stopped),
-            self.change.renewed(scope, are_stopped)
-        );
+        let renewed = futures::try_join!(self.baseline.renewed(scope), self.change.renewed(scope));
         let builds = match renewed {
             Ok((baseline, change)) => Renewed { baseline, change },
             Err(error) => {
@@ -141,17 +137,13 @@ impl Repeater<Run> for Builds<'_> {
     }
 
     async fn stop(&self) {
-        // A regression fails the run anyway, and shrinking it needs both builds.
-        let stops = !self.driver.has_regression();
-        self.are_stopped.fetch_or(stops, Ordering::Relaxed);
-        for launcher in [self.change, self.baseline]
-            .into_iter()
-            .flat_map(|it| &it.launcher)
-        {
-            if stops {
-                launcher.stop_all().await;
+        for build in [self.change, self.baseline] {
+            let pool = &build.explorer.instances;
+            // A regression fails the run anyway, and shrinking it needs both builds.
+            if self.driver.has_regression() {
+                pool.look_for_crashes().await;
             } else {
-                launcher.look_for_crashes().await;
+                pool.stop_all().await;
             }
         }
     }

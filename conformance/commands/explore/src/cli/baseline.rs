@@ -133,7 +133,6 @@ impl Session<'_> {
             name,
             explorer: service.explorer(self.args, settings),
             pair,
-            launcher: service.setup.started.as_ref().map(|it| it.0.clone()),
         })
     }
 

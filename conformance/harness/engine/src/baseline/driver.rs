@@ -1,7 +1,7 @@
 //! Takes the turns of the trial, while the command may still be adding samples.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use lookback_command::{CommandError, counted};
 use lookback_gate::baseline::{Scope, Turn};
@@ -55,7 +55,7 @@ impl<'a, R: SampleRun> Driver<'a, R> {
 
     /// What is known so far. This is a lock, so drop it before any other call of the driver.
     pub fn suspects(&self) -> MutexGuard<'_, Suspects<'a, R>> {
-        self.suspects.lock().unwrap_or_else(PoisonError::into_inner)
+        crate::lock(&self.suspects)
     }
 
     /// Adds the first runs of a sample.

@@ -79,14 +79,17 @@ impl<R: SampleRun> RunPair<R> {
     }
 
     /// What the change gets wrong and the baseline does not, in `tier` or a more severe one.
-    pub fn defects_of_change(&self, tier: Tier) -> Vec<Sighting<'_, R>> {
-        let change = self.change.results();
-        let differences = change.differences(self.baseline.results(), tier);
+    pub(super) fn defects_of_change(&self, tier: Tier) -> Vec<Sighting<'_, R>> {
+        self.differences(&self.change, &self.baseline, tier)
+    }
+
+    fn differences<'a>(&'a self, wrong: &'a R, other: &'a R, tier: Tier) -> Vec<Sighting<'a, R>> {
+        let differences = wrong.results().differences(other.results(), tier);
         let sightings = differences.into_iter().map(|difference| Sighting {
             sample: &self.sample,
             standing: difference.standing,
-            wrong: &self.change,
-            other: &self.baseline,
+            wrong,
+            other,
             difference,
         });
         sightings.collect()
@@ -101,16 +104,12 @@ impl<R: SampleRun> RunPair<R> {
 
     /// The results in which the baseline is the worse build.
     pub(super) fn repairs(&self, tier: Tier) -> Vec<Sighting<'_, R>> {
-        let baseline = self.baseline.results();
-        let differences = baseline.worse_than(self.change.results(), tier);
-        let sightings = differences.into_iter().map(|difference| Sighting {
-            sample: &self.sample,
-            standing: Standing::Better,
-            wrong: &self.baseline,
-            other: &self.change,
-            difference,
-        });
-        sightings.collect()
+        let mut sightings = self.differences(&self.baseline, &self.change, tier);
+        sightings.retain(|it| it.standing == Standing::Worse);
+        for sighting in &mut sightings {
+            sighting.standing = Standing::Better;
+        }
+        sightings
     }
 
     /// Whether the change has a defect in a check that chance may have kept the baseline from making.
