@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use lookback_account::shared_bucket::needs_own_bucket;
 use lookback_client::ledger::Resource;
-use lookback_client::retry::after_lost_connection;
+use lookback_client::retry::{after_lost_connection, is_limited_per_minute};
 use lookback_client::{RawAnswer, Request, Unreachable};
 use serde_json::Value;
 
@@ -109,8 +109,7 @@ impl Session<'_> {
         // The last 5xx response to a non-idempotent write, which may have taken effect.
         let mut server_error = None;
         let mut retried_error = None;
-        // DescribeLimits allows one call a minute: the only documented rate limit whose period is longer than the backoff.
-        let mut may_wait_a_minute = request.operation == "DescribeLimits";
+        let mut may_wait_a_minute = is_limited_per_minute(&request.operation);
         let answer = loop {
             let further_count = self.calls.meanwhile.planned_count();
             self.calls
@@ -279,7 +278,7 @@ impl Session<'_> {
     }
 
     /// Sends a request again whose connection broke. A write may then have been applied twice, as after HTTP 500. If that
-    /// makes the case fail, its next attempt leaves such a write unanswered.
+    /// makes the case fail, and the same step loses its connection in the next attempt too, it is left unanswered.
     async fn resend_if_lost(
         &mut self,
         request: &Request,
@@ -289,7 +288,7 @@ impl Session<'_> {
         let is_repeatable = is_repeatable(request, is_own);
         if !first.as_ref().is_err_and(Unreachable::is_lost_connection)
             || self.env.journal.is_replay()
-            || !(is_repeatable || self.attempt.is_without_ambiguous_writes())
+            || (!is_repeatable && self.attempt.follows_one_spoilt_by(&self.at.path))
         {
             return first;
         }
@@ -298,11 +297,12 @@ impl Session<'_> {
         if second.is_ok() && !is_repeatable {
             let got = Got::NoResponse { has_crashed: false };
             let lost = Finding::new(Place::Status, Wanted::words("a response"), got);
-            self.attempt.ambiguous_write = Some(AmbiguousWrite {
+            let write = AmbiguousWrite {
                 path: self.at.path.clone(),
                 failure: self.findings(vec![lost]),
                 status: 0,
-            });
+            };
+            self.attempt.ambiguous_write.get_or_insert(write);
         }
         second
     }

@@ -164,9 +164,10 @@ struct Unrepeated {
 }
 
 impl Attempt {
-    /// Whether no write may have been applied twice, in this attempt or in the one before.
-    pub fn is_without_ambiguous_writes(&self) -> bool {
-        self.ambiguous_write.is_none() && self.plan.server_error_streak.is_none()
+    /// Whether the attempt before was repeated because the write of the step at `path` may have been applied twice.
+    pub fn follows_one_spoilt_by(&self, path: &[usize]) -> bool {
+        let streak = self.plan.server_error_streak.as_ref();
+        streak.is_some_and(|(spoiler, _)| spoiler == path)
     }
 
     /// Adds the wrong items of an earlier attempt that this one has not found again.

@@ -88,9 +88,9 @@ async fn a_table_without_the_prefix_is_deleted_only_if_an_answer_said_that_the_c
         ),
     ] {
         let steps = json!([{ "call": operation, "in": { field: name } }]).to_string();
-        // A request whose connection breaks is sent twice.
-        let second = answer.is_err().then(lost);
-        let scripted = ScriptedTarget::new([answer].into_iter().chain(second).chain([ok()]));
+        // A request whose connection breaks is sent six times.
+        let tries = if answer.is_err() { 6 } else { 1 };
+        let scripted = ScriptedTarget::new(std::iter::repeat_n(answer, tries).chain([ok()]));
         run_steps(&scripted, &steps).await;
         let was_deleted = scripted.operations().contains(&"DeleteTable".to_owned());
         assert_eq!(was_deleted, is_deleted, "{operation} {name}");

@@ -66,11 +66,8 @@ async fn a_lost_connection_neither_ends_nor_fails_a_case() {
     let applied_twice = || error(400, "ConditionalCheckFailedException");
     for (steps, answers, verdict) in [
         (LIST_TABLES_STEPS, vec![lost(), ok()], Verdict::Pass),
-        (
-            LIST_TABLES_STEPS,
-            vec![lost(), lost(), ok()],
-            Verdict::Indeterminate,
-        ),
+        (LIST_TABLES_STEPS, vec![lost(), lost(), ok()], Verdict::Pass),
+        (LIST_TABLES_STEPS, vec![lost()], Verdict::Indeterminate),
         (write, vec![lost(), ok()], Verdict::Pass),
         // The next attempt decides.
         (write, vec![lost(), applied_twice(), ok()], Verdict::Pass),
