@@ -158,6 +158,10 @@ impl Backoff {
             None
         };
         let Some(pause) = pause else { return Ok(false) };
+        // HTTP 500 without an error type is an exception in an emulator. Waiting does not cure that, and some have thousands.
+        if answer.is_server_error() && answer.error().is_none() && self.patience.is_zero() {
+            return Ok(true);
+        }
         // An emulator may measure its rate limit by its movable clock or by real time, so let the pause pass on both.
         if !is_inert(target.describe()) {
             tokio::time::sleep(pause).await;
