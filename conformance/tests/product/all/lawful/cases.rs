@@ -19,6 +19,8 @@ use crate::hooks::modified_backend::{Call, ModifiedBackend, response};
 use crate::hooks::modified_target::ModifiedTarget;
 
 const INDEX_CASE: &str = "consistency/global-index-agrees-after-settling";
+/// Generated data is read in other ways than listed items.
+const GENERATED_CASE: &str = "data-backup/with-overrides-numbers";
 
 fn service(behaviour: impl FnMut(Call<'_>) -> Answer + Send + 'static) -> Model {
     let model = Service::new(Settings::default()).with_buckets(Buckets::Served);
@@ -134,7 +136,8 @@ async fn a_restored_index_may_be_filled_long_after_its_table_is_active() {
         let program = case.program();
         let restores = ["RestoreTableFromBackup", "RestoreTableToPointInTime"];
         let has_index = case.source.to_string().to_lowercase().contains("index");
-        has_index && restores.iter().any(|it| program.has_call(it)) && !program.has_bulk_data()
+        let is_short = !case.id.starts_with("data-") || case.id == GENERATED_CASE;
+        has_index && is_short && restores.iter().any(|it| program.has_call(it))
     });
     let (mut accused, mut passed_count) = (Vec::new(), 0);
     for (position, case) in cases.enumerate() {
