@@ -71,10 +71,13 @@ fn settings(habits: &[Habit], seed: u64) -> Settings {
         Habit::Choice(kind) => Some(*kind),
         _ => None,
     });
-    let mut settings = Settings::default();
-    settings.choices = Choices {
+    let choices = Choices {
         applies_to: kinds.collect(),
         ..Choices::adversarial(seed)
+    };
+    let mut settings = Settings {
+        choices,
+        ..Settings::default()
     };
     for habit in habits {
         match habit {
