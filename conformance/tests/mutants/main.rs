@@ -27,13 +27,7 @@
 //! ```
 //!
 //! If a mutant is not caught, add a case; do not change the mutant.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic,
-    clippy::disallowed_methods
-)]
+#![cfg(test)]
 
 mod baseline;
 mod blame;

@@ -1,13 +1,7 @@
 //! "Kept" is earned: a defect on any side of a promise turns its row of `--profile promises` to "broken", and nothing else does.
 //!
 //! These are a few of them. `conformance/tests/mutants/kept.rs` has all.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic,
-    clippy::disallowed_methods
-)]
+#![cfg(test)]
 #![allow(
     dead_code,
     unused_imports,
