@@ -1,4 +1,4 @@
-//! Gives the defects that have no doubt to the catalogue and to `explore`.
+//! Gives the defects to the catalogue and to `explore`.
 
 use std::sync::LazyLock;
 
@@ -11,7 +11,7 @@ use crate::trial;
 /// The sample has the cases about the members of item operations, and the item programs of so many steps.
 const SAMPLED_CASES: &str = "item-";
 const SAMPLED_STEPS: &str = "200";
-/// It has one in so many of the defects that those cases meet, and whose rules they cite.
+/// It has one in so many of the defects that those cases meet, and whose rules they cite or that the table excuses.
 const SAMPLE_STEP: u32 = 8;
 
 static CATALOGUE: LazyLock<Judge> = LazyLock::new(|| Judge::new(trial::cases(false, |_| true)));
@@ -68,16 +68,16 @@ fn verdict_of_catalogue(defect: &Defect) -> Verdict {
 fn verdict_of_explore(defect: &Defect) -> Verdict {
     match defect.change {
         Change::Forgets => PERSISTENT_EXPLORE.verdict(defect),
+        // Its programs are judged by the table, so they need not run.
+        _ if defect.is_excused() && EXPLORE.meets(defect) => Verdict::Missed,
         _ => EXPLORE.verdict(defect),
     }
 }
 
-/// The outcome of each defect that has no doubt. This takes minutes.
-pub fn whole() -> Vec<Outcome> {
+/// The outcomes of these defects. For all of them, this takes minutes.
+pub fn outcomes(defects: &[Defect]) -> Vec<Outcome> {
     let log = Log::open();
-    let mut defects = defect::all();
-    defects.retain(|it| it.ruling().doubt().is_none());
-    in_parallel(&defects, |defect| Outcome {
+    in_parallel(defects, |defect| Outcome {
         defect: defect.clone(),
         catalogue: log.verdict(format!("catalogue {defect}"), || {
             verdict_of_catalogue(defect)
@@ -91,12 +91,8 @@ pub fn sample() -> Vec<Outcome> {
     let prefix = format!("{}{SAMPLED_CASES}", trial::BROAD_GROUP);
     let cases = trial::cases(false, |case| case.id.starts_with(&prefix));
     let is_cited = |rule| cases.iter().any(|it| it.cites(rule));
-    // The name decides, so that a new member leaves the rest of the sample as it is.
-    let name_sum = |it: &Defect| it.to_string().bytes().map(u32::from).sum::<u32>();
     let mut defects = defect::all();
-    defects.retain(|it| {
-        name_sum(it).is_multiple_of(SAMPLE_STEP) && it.ruling().rule().is_some_and(is_cited)
-    });
+    defects.retain(|it| it.is_one_in(SAMPLE_STEP) && it.ruling().rule().is_none_or(is_cited));
 
     let catalogue = Judge::new(cases);
     let explore = Judge::new(trial::item_programs(&["--steps", SAMPLED_STEPS]));

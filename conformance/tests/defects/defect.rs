@@ -2,11 +2,12 @@
 
 use std::fmt;
 
-use lookback_cases::knowledge::{self, Deviation, Ruling, Subject};
+use lookback_cases::knowledge::{self, Deviation, Outcome, Ruling, Subject};
 use lookback_client::access::Access;
 use lookback_protocol::shape::Kind;
 
 use crate::members::{self, api};
+use crate::service::other_error;
 
 /// What a wrong service does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,9 +69,20 @@ impl Defect {
         self.path.rsplit('/').next().unwrap()
     }
 
+    /// Whether it is in the sample of one defect in so many. Its name decides, so a new member leaves the rest of a sample as it is.
+    pub fn is_one_in(&self, step: u32) -> bool {
+        let sum: u32 = self.to_string().bytes().map(u32::from).sum();
+        sum.is_multiple_of(step)
+    }
+
+    /// Whether the table allows what the defect does.
+    pub fn is_excused(&self) -> bool {
+        self.ruling().rule().is_none()
+    }
+
     /// The rule that the defect breaks, or the doubt that excuses it.
     pub fn ruling(&self) -> Ruling {
-        let (operation, path) = (self.operation.clone(), self.path.clone());
+        let (operation, path) = (&self.operation, &self.path);
         let of_member = |deviation| {
             let pointer = members::pointer_in_response(&self.operation, &self.path);
             Some(knowledge::ruling_of_member(
@@ -83,13 +95,13 @@ impl Defect {
             Change::Drops => of_member(Deviation::Missing { is_empty: false }),
             Change::Alters => of_member(Deviation::Value),
             Change::Ignores | Change::Rejects => {
-                knowledge::ruling(&Subject::Request { operation, path })
+                knowledge::rule_of_request(operation, path).map(Ruling::Rule)
             }
-            Change::Swaps => knowledge::ruling(&Subject::Error {
-                operation,
-                name: path,
-            }),
-            Change::Forgets => knowledge::rule_of_operation(&operation).map(Ruling::Rule),
+            Change::Swaps => {
+                let found = Outcome::Rejected(other_error(path).name());
+                knowledge::ruling_of_error(operation, path, found)
+            }
+            Change::Forgets => knowledge::rule_of_operation(operation).map(Ruling::Rule),
         };
         ruling.unwrap_or_else(|| panic!("the table has no row for `{self}`"))
     }

@@ -160,10 +160,10 @@ class Draft:
         return self.scalar(value, shape, path, row.comparison if row else "equal")
 
     def member(self, value: Any, shape_name: str, path: str) -> Any:
-        """Return the pattern of a member, which allows its absence if the table does; None if it is unspecified."""
+        """Return the pattern of a member, which allows its absence if the table does; None if it is undocumented."""
         path = path.lstrip("/")
         row = self.row(path)
-        if row and row.comparison == "unspecified":
+        if row and row.comparison == "undocumented":
             return None
         pattern = self.pattern(value, shape_name, path)
         if row is None:
@@ -172,7 +172,7 @@ class Draft:
         # Only a table that is not provisioned is known to have a summary of its billing.
         is_default = path.endswith("BillingModeSummary/BillingMode") and value == "PROVISIONED"
         is_open = row.presence in ("active", "settled", "staged") and not self.is_settled
-        if row.presence == "optional" or is_open or is_default or (is_empty and row.presence != "literal"):
+        if row.presence in ("optional", "repeated") or is_open or is_default or (is_empty and row.presence != "literal"):
             return {"$one_of": [ABSENT, pattern]}
         return pattern
 
@@ -180,6 +180,8 @@ class Draft:
         """Return the pattern of a text, a number or a flag."""
         is_time = shape["type"] == "timestamp"
         is_arn = isinstance(value, str) and value.startswith("arn:")
+        if comparison == "past":
+            return {"$type": "number"}
         if comparison == "statistic":
             return {"$at_least": 0}
         if path.endswith("Status") and not self.is_settled:

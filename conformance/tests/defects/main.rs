@@ -1,5 +1,5 @@
 //! Generates thousands of wrong services from the API model. The catalogue and `explore` each have to fail them, unless
-//! `corpus/api/fields.txt` states a doubt or `survivors.txt` a reason.
+//! `corpus/api/fields.txt` allows what they do, or `survivors.txt` has a reason. The catalogue must not fail one that the table allows.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -12,7 +12,8 @@
 //! | `stories` | says whether the report of a defect shows what that has touched |
 //! | `survivors`, `score` | compare the outcomes with the list of survivors, and with `docs/results.md` |
 //!
-//! A sample runs by default, and `-- --ignored` runs all. That leaves each verdict with its story in `target/tmp/defects.jsonl`.
+//! A small sample runs by default, and `-- --ignored` runs the one of `docs/results.md`. `ONLY='drops Query .*'` runs the defects that
+//! match instead, and `ONLY='.*'` all. That leaves each verdict with its story in `target/tmp/defects.jsonl`.
 //! After a repair, `AGAIN='catalogue drops Query .*'` judges only some defects again, and takes the other verdicts from there.
 #![cfg(test)]
 
@@ -31,7 +32,11 @@ mod trial;
 
 use lookback_allocator as _;
 
+use regex::Regex;
 use survivors::Claim;
+
+/// The score counts one defect in so many.
+const SCORED_STEP: u32 = 3;
 
 #[test]
 fn a_sample_of_defects_is_found() {
@@ -42,6 +47,14 @@ fn a_sample_of_defects_is_found() {
         let is_listed = claims
             .into_iter()
             .any(|it| survivors::is_listed(&outcome.defect, it));
+        if outcome.defect.is_excused() {
+            let defect = &outcome.defect;
+            assert!(
+                !outcome.catalogue.is_found(),
+                "the table excuses `{defect}`"
+            );
+            continue;
+        }
         // Another case may be the one that shows the effect of an ignored member.
         if outcome.defect.change.shows_at_once() && !outcome.catalogue.is_found() && !is_listed {
             missed.push(outcome.defect.to_string());
@@ -65,14 +78,24 @@ fn a_sample_of_defects_is_found() {
 #[test]
 #[ignore = "takes minutes"]
 fn every_defect_is_found_or_listed() {
-    let outcomes = campaign::whole();
+    let only = std::env::var("ONLY").ok();
+    let only = only.map(|it| Regex::new(&format!("^(?:{it})$")).unwrap());
+    let mut defects = defect::all();
+    defects.retain(|it| match &only {
+        Some(pattern) => pattern.is_match(&it.to_string()),
+        None => it.is_one_in(SCORED_STEP),
+    });
+    let outcomes = campaign::outcomes(&defects);
     let block = score::block(&outcomes);
-    let written = score::block_of_page(&block);
+    println!("{block}");
+    let written = only.is_none().then(|| score::block_of_page(&block));
     let mistakes = survivors::mistakes(&outcomes);
     assert!(
         mistakes.is_empty(),
-        "survivors.txt is wrong:\n{}",
+        "survivors.txt or fields.txt is wrong:\n{}",
         mistakes.join("\n")
     );
-    assert_eq!(written, block, "run this test with LOOKBACK_UPDATE_DOCS=1");
+    if let Some(written) = written {
+        assert_eq!(written, block, "run this test with LOOKBACK_UPDATE_DOCS=1");
+    }
 }

@@ -11,7 +11,7 @@ const BEGIN: &str = "<!-- defects:begin -->\n";
 const END: &str = "<!-- defects:end -->";
 
 const HEAD: &str = "\
-| the service | defects | with a doubt | without effect | left to find | the catalogue finds | `explore` draws | `explore` finds | neither finds |
+| the service | defects | without effect | with an effect | of these, with a doubt | the catalogue finds | `explore` draws | `explore` finds | neither finds |
 | --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |
 ";
 
@@ -30,9 +30,9 @@ fn label(change: Change) -> &'static str {
 #[derive(Default)]
 struct Row {
     all: usize,
-    doubted: usize,
     without_effect: usize,
-    to_find: usize,
+    with_effect: usize,
+    doubted: usize,
     found_by_catalogue: usize,
     drawn: usize,
     found_by_explore: usize,
@@ -42,21 +42,19 @@ struct Row {
 impl Row {
     fn of(outcomes: &[Outcome], is_counted: impl Fn(&Defect) -> bool) -> Self {
         let mut row = Self::default();
-        for defect in defect::all().iter().filter(|it| is_counted(it)) {
-            row.all += 1;
-            row.doubted += usize::from(defect.ruling().doubt().is_some());
-        }
         for Outcome {
             defect,
             catalogue,
             explore,
         } in outcomes.iter().filter(|it| is_counted(&it.defect))
         {
+            row.all += 1;
             if is_listed(defect, Claim::NoEffect) {
                 row.without_effect += 1;
                 continue;
             }
-            row.to_find += 1;
+            row.with_effect += 1;
+            row.doubted += usize::from(defect.is_excused());
             row.found_by_catalogue += usize::from(catalogue.is_found());
             row.drawn += usize::from(*explore != Verdict::NotMet);
             row.found_by_explore += usize::from(explore.is_found());
@@ -68,9 +66,9 @@ impl Row {
     fn line(&self, label: &str) -> String {
         let counts = [
             self.all,
-            self.doubted,
             self.without_effect,
-            self.to_find,
+            self.with_effect,
+            self.doubted,
             self.found_by_catalogue,
             self.drawn,
             self.found_by_explore,
@@ -95,7 +93,12 @@ fn citations(outcomes: &[Outcome], verdict_of: fn(&Outcome) -> &Verdict) -> Stri
             continue;
         }
         let rules = verdict.rules();
-        if rules.contains(&outcome.defect.ruling().rule().unwrap()) {
+        if outcome
+            .defect
+            .ruling()
+            .rule()
+            .is_some_and(|it| rules.contains(&it))
+        {
             right_count += 1;
         } else if rules.is_empty() {
             none_count += 1;
@@ -130,18 +133,29 @@ fn percent(part: usize, whole: usize) -> String {
     format!("{}.{} %", per_mille / 10, per_mille % 10)
 }
 
+/// Says which defects the table counts.
+fn scope(outcomes: &[Outcome]) -> String {
+    match defect::all().len() {
+        all if all == outcomes.len() => String::new(),
+        all => format!(
+            "This is a sample: {} of the {all} defects, chosen by their names.\n\n",
+            outcomes.len()
+        ),
+    }
+}
+
 pub fn block(outcomes: &[Outcome]) -> String {
-    let mut block = HEAD.to_owned();
+    let mut block = scope(outcomes) + HEAD;
     for change in Change::ALL {
         block += &Row::of(outcomes, |it| it.change == change).line(label(change));
     }
     let total = Row::of(outcomes, |_| true);
     block += &total.line("**all**");
     block += &format!(
-        "\nThe catalogue finds {} of those that are left, and `explore` {} of those that it draws. Of the wrong responses that they find,\n\
+        "\nOf all defects with an effect, the catalogue finds {}, and `explore` {}. Of the wrong responses that they find,\n\
          `check` cites {}.\nBefore any shrinking, `explore` cites {}.\n{} name the operation and the member that the defect has touched.\n",
-        percent(total.found_by_catalogue, total.to_find),
-        percent(total.found_by_explore, total.drawn),
+        percent(total.found_by_catalogue, total.with_effect),
+        percent(total.found_by_explore, total.with_effect),
         citations(outcomes, |it| &it.catalogue),
         citations(outcomes, |it| &it.explore),
         stories(outcomes),

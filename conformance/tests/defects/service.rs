@@ -84,7 +84,7 @@ impl Defective {
 }
 
 /// The two errors that emulators confuse most often with others.
-fn other_error(name: &str) -> ErrorCode {
+pub fn other_error(name: &str) -> ErrorCode {
     if name == ErrorCode::ValidationException.name() {
         return ErrorCode::ResourceNotFoundException;
     }

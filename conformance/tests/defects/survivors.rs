@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use crate::campaign::Outcome;
-use crate::defect::Defect;
+use crate::defect::{self, Defect};
 use crate::judge::Verdict;
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/defects/survivors.txt");
@@ -76,12 +76,13 @@ fn supports(outcome: &Outcome, claim: Claim) -> bool {
     }
 }
 
-/// Where the list is wrong, given the outcomes of all defects.
+/// Where the list is wrong, given the outcomes of some defects. An entry can be needless only if they include all that it lists.
 pub fn mistakes(outcomes: &[Outcome]) -> Vec<String> {
-    mistakes_of(&ENTRIES, outcomes)
+    mistakes_of(&ENTRIES, outcomes, &defect::all())
 }
 
-fn mistakes_of(entries: &[Entry], outcomes: &[Outcome]) -> Vec<String> {
+fn mistakes_of(entries: &[Entry], outcomes: &[Outcome], all: &[Defect]) -> Vec<String> {
+    let names = Vec::from_iter(all.iter().map(Defect::to_string));
     let mut mistakes = Vec::new();
     for outcome in outcomes {
         let Outcome {
@@ -89,7 +90,12 @@ fn mistakes_of(entries: &[Entry], outcomes: &[Outcome]) -> Vec<String> {
             catalogue,
             explore,
         } = outcome;
-        if is_among(entries, defect, Claim::NoEffect) {
+        if defect.is_excused() && catalogue.is_found() {
+            mistakes.push(format!(
+                "the catalogue finds `{defect}`, which the table excuses"
+            ));
+        }
+        if defect.is_excused() || is_among(entries, defect, Claim::NoEffect) {
             continue;
         }
         if !catalogue.is_found() && !is_among(entries, defect, Claim::CatalogueMisses) {
@@ -110,7 +116,8 @@ fn mistakes_of(entries: &[Entry], outcomes: &[Outcome]) -> Vec<String> {
         );
         let is_needed =
             |it: &&Outcome| *claim != Claim::ExploreMisses || it.explore != Verdict::NotMet;
-        if !listed.iter().any(is_needed) {
+        let is_whole = listed.len() == names.iter().filter(|it| pattern.is_match(it)).count();
+        if is_whole && !listed.iter().any(is_needed) {
             mistakes.push(format!("{claim:?} is needless for {pattern}"));
         }
         for outcome in listed.into_iter().filter(|it| !supports(it, *claim)) {
@@ -127,7 +134,7 @@ fn a_list_is_wrong_if_it_has_too_little_or_too_much() {
         catalogue: Verdict::Found("Query returns no Count".to_owned()),
         explore: Verdict::Missed,
     }];
-    let mistakes = |list: &str| mistakes_of(&parse(list), &outcomes);
+    let mistakes = |list: &str| mistakes_of(&parse(list), &outcomes, &[outcomes[0].defect.clone()]);
     assert!(mistakes("explore: Why.\n  drops Query .*").is_empty());
     assert_eq!(mistakes(""), ["explore does not find `drops Query Count`"]);
     assert_eq!(
@@ -140,5 +147,20 @@ fn a_list_is_wrong_if_it_has_too_little_or_too_much() {
             "ExploreMisses is needless for ^(?:drops Scan .*)$",
             "CatalogueMisses is untrue of `drops Query Count`"
         ]
+    );
+}
+
+#[test]
+fn the_table_must_not_excuse_what_the_catalogue_finds() {
+    let defect = Defect::new(defect::Change::Alters, "DescribeTable", "Table/ItemCount");
+    let outcome = |catalogue| Outcome {
+        defect: defect.clone(),
+        catalogue,
+        explore: Verdict::Missed,
+    };
+    assert!(mistakes_of(&[], &[outcome(Verdict::Missed)], &[]).is_empty());
+    assert_eq!(
+        mistakes_of(&[], &[outcome(Verdict::Found(String::new()))], &[]),
+        ["the catalogue finds `alters DescribeTable Table/ItemCount`, which the table excuses"]
     );
 }

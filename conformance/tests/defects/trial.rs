@@ -112,12 +112,13 @@ pub fn item_programs(options: &[&str]) -> Vec<Trial> {
         .collect()
 }
 
-/// The recovery programs of `lookback explore`, or of `lookback explore --persistent --steps 1000`.
+/// The recovery programs of `lookback explore`, or of `lookback explore --persistent --steps 1000`. As in the catalogue, a
+/// rule with weak evidence counts.
 pub fn recovery_programs(has_restarts: bool) -> Vec<Trial> {
     let options: &[&str] = if has_restarts {
-        &["--steps", "1000"]
+        &["--strict", "--steps", "1000"]
     } else {
-        &[]
+        &["--strict"]
     };
     let run = run_with(options, has_restarts);
     let programs = block_on(run.recovery_programs()).into_iter();

@@ -35,10 +35,11 @@ pub use case::CaseReport;
 pub(crate) use evidence::citation_lines;
 pub use figures::Figures;
 pub use levels::LevelReport;
-use lookback_cases::corpus::Corpus;
 use lookback_cases::corpus::links;
+use lookback_cases::corpus::{Corpus, Strength};
 use lookback_cases::expectations::Policy;
 use lookback_cases::finding::Tier;
+use lookback_cases::knowledge::Weight;
 use lookback_cases::run::CaseResult;
 pub use lookback_cases::run::TargetReport;
 pub use outcome::Outcome;
@@ -223,6 +224,11 @@ fn case_report(
             (id != case.clause() && !strength.is_weak()).then_some((strength, id))
         })
         .unwrap_or((case_evidence.case_strength, case.clause()));
+    // No source says anything against a member that the API does not have.
+    let strength = match case_evidence.weight(run.failure.as_ref()) {
+        Weight::Weak if !strength.is_weak() && run.failure.is_some() => Strength::Ambiguous,
+        _ => strength,
+    };
     let clause_id = &clause_id.to_owned();
     let clause = corpus.clauses.get(clause_id);
     Some(CaseReport {

@@ -72,7 +72,7 @@ pub async fn run(args: &ExploreArgs, table_of_paths: TableOfPaths) -> Result<u8,
         None => Expectations::default(),
     };
     // Only unexpected differences that are at least as severe as `--tier` fail the run.
-    let matchers = matchers.with_gate(args.item_gate(&expectations));
+    let matchers = matchers.with_gate(args.gate(&expectations));
     let mut session = Session {
         args,
         corpus_source,

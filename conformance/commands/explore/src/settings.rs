@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use lookback_cases::finding::Tier;
+use lookback_cases::knowledge::{Strictness, Weight};
 use lookback_cases::run::{Policy, Shared};
 use lookback_client::time_limit::TimeLimit;
 use lookback_command::Shard;
@@ -168,12 +169,21 @@ pub struct Gate {
     /// Whether the later steps of a recovery program are judged even after a loss of data that fails the run. That is needed where the
     /// loss will be excused afterwards: by a baseline, or by an update of the expectations.
     pub judges_whole_programs: bool,
-    /// Whether a difference from the model fails the run only if there is evidence that DynamoDB agrees with the model. For each field
-    /// and error, `corpus/api/fields.txt` has either that evidence or a *doubt*, which is a reason why a correct service may differ.
+    /// Whether a difference from the model fails the run only if it has enough [`Weight`]. A strict run needs no evidence.
     pub needs_evidence: bool,
+    /// Whether the run has a file of `--expectations`.
+    pub(crate) has_expectations: bool,
 }
 
 impl Gate {
+    /// Whether a difference of this weight has the evidence to fail the run.
+    pub(crate) fn counts(&self, weight: Weight) -> bool {
+        weight.fails(Strictness {
+            is_strict: !self.needs_evidence,
+            has_earlier_result: self.has_expectations,
+        })
+    }
+
     /// The cause to report for a missing feature, if the service had it when the expectations were recorded.
     pub(crate) fn withdrawn_feature_cause(&self, feature: &str) -> Option<String> {
         let was_offered = !self.missing_features.as_ref()?.contains(feature);

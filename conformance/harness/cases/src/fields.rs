@@ -7,7 +7,10 @@
 //! | --- | --- |
 //! | `classes` | reads `corpus/api/fields.txt`, which says how each field is compared |
 //! | `shadow` | keeps the model in step with the service, and leaves out what it cannot know |
-//! | `compare`, `values` | walk two responses side by side, and compare one field |
+//! | `description` | finds what a request or a response is about |
+//! | `compare`, `position` | walk two responses side by side |
+//! | `presence`, `values` | judge a field that only one of them has, and one that both have |
+//! | `report` | makes the finding of a wrong field |
 //! | `reads`, `listings`, `files` | descriptions, the entries of a listing, and the manifests |
 //! | `lifetimes` | the two lawful expiries of a SYSTEM backup, of which the service picks one |
 //! | `writes` | what follows from the writes: the times of export records, and the count of a backup |
@@ -17,10 +20,14 @@
 
 mod classes;
 mod compare;
+mod description;
 mod files;
 mod lifetimes;
 mod listings;
+mod position;
+mod presence;
 mod reads;
+mod report;
 mod shadow;
 mod values;
 mod writes;

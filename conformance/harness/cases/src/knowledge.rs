@@ -1,7 +1,8 @@
-//! What we know about each member of a request or a response, and about each error: the rule that it follows, or our doubt.
+//! What we know about each member of a request or a response, and about each error: the rule that it follows, and the outcomes that
+//! this allows.
 //!
-//! `corpus/api/fields.txt` has a row for each of these [`Subject`]s. A difference from the reference model fails a service unless its
-//! row has a doubt, and a story or a test cites the rule of that row.
+//! `corpus/api/fields.txt` has a row for each of these [`Subject`]s. Where we doubt that DynamoDB answers as the reference model does,
+//! the row allows a set of outcomes. Anything else breaks the rule of the row, which a story or a test then cites.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -9,27 +10,37 @@
 //! | `api` | lists the subjects of the API model, and finds them in a body |
 //! | `request` | says what is invalid or irregular about a request, from the request alone |
 //! | `differences` | chooses the row for a difference between two responses |
+//! | `doubts`, `changes` | the outcomes that some requests allow, and the states that a changing table may show |
 //! | `citation` | chooses the rule that a finding of a case cites |
+//! | `weight`, `loss` | say whether a difference has the evidence to fail a run |
 
 mod api;
+pub(crate) mod changes;
 mod citation;
 mod differences;
+mod doubts;
+mod loss;
 mod request;
 pub(crate) mod table;
 #[cfg(test)]
 mod tests;
+mod weight;
 
-pub use api::subjects;
+pub use api::{is_number, subjects};
+pub use changes::{States, expect_nearest_state};
 pub use citation::{NeededCall, rule_of_files, rule_of_finding, rule_of_items, rule_of_shrunk};
+pub(crate) use differences::is_unknown_member;
 pub use differences::{
-    Call, Deviation, Outcome, rule_of_operation, ruling_of_member, ruling_of_message,
-    ruling_of_outcomes, ruling_of_spelling,
+    Call, Deviation, Outcome, rule_of_operation, rule_of_request, ruling_of_error,
+    ruling_of_member, ruling_of_message, ruling_of_outcomes, ruling_of_spelling,
 };
+pub use doubts::{Proviso, is_allowed};
+pub(crate) use loss::rule_of_loss;
+pub use weight::{Strictness, Weight};
 
 use std::sync::LazyLock;
 
 use crate::corpus::{Clause, Corpus, Source};
-use table::{Row, Topic};
 
 /// Something that the API model declares for an operation.
 ///
@@ -57,22 +68,17 @@ pub enum Subject {
 pub enum Ruling {
     /// The id of the clause or the record that the subject follows.
     Rule(&'static str),
-    /// Why a service may differ from the reference model, as a sentence.
+    /// The service's outcome is among those that the row allows, for the reason in this sentence.
     Doubt(&'static str),
+    /// The response has a member that the API lacks.
+    UnknownMember,
 }
 
 impl Ruling {
     pub fn rule(self) -> Option<&'static str> {
         match self {
             Self::Rule(id) => Some(id),
-            Self::Doubt(_) => None,
-        }
-    }
-
-    pub fn doubt(self) -> Option<&'static str> {
-        match self {
-            Self::Rule(_) => None,
-            Self::Doubt(reason) => Some(reason),
+            Self::Doubt(_) | Self::UnknownMember => None,
         }
     }
 }
@@ -85,14 +91,6 @@ impl Subject {
             | Self::Error { operation, .. } => operation,
         }
     }
-
-    fn row(&self) -> Option<&'static Row> {
-        match self {
-            Self::Request { operation, path } => table::row(Topic::Request, operation, path),
-            Self::Response { operation, path } => table::row(Topic::Response, operation, path),
-            Self::Error { operation, name } => table::row_of_error(operation, name),
-        }
-    }
 }
 
 impl std::fmt::Display for Subject {
@@ -103,11 +101,6 @@ impl std::fmt::Display for Subject {
             Self::Error { operation, name } => write!(out, "{operation} error {name}"),
         }
     }
-}
-
-/// What the table says about a subject. Each of the [`subjects`] has a ruling.
-pub fn ruling(subject: &Subject) -> Option<Ruling> {
-    subject.row().map(Row::ruling)
 }
 
 /// The built-in clause with this id, for a report that has no corpus at hand.

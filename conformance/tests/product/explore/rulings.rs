@@ -1,7 +1,7 @@
-//! A difference fails a run unless its row of `corpus/api/fields.txt` has a doubt, and its test cites the rule of that row.
+//! A difference fails a run unless its row of `corpus/api/fields.txt` allows it or has weak evidence, and its test cites the rule of that row.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use lookback_cases::corpus::Source;
 use lookback_client::Target;
@@ -16,7 +16,7 @@ use lookback_explore::search::items::explore;
 use lookback_explore::settings::{CampaignControl, Gate, Plan, Settings as ExploreSettings};
 use lookback_in_process::model::Model;
 use lookback_reference::{Answer, Buckets, Service, Settings};
-use lookback_traffic::program::Programs;
+use lookback_traffic::program::{Body, Program, ProgramStep, Programs, Reading};
 use serde_json::{Value, json};
 
 use crate::hooks::modified_backend::{Call, ModifiedBackend, response};
@@ -157,12 +157,20 @@ async fn a_scan_that_ignores_its_segments_gets_a_test() {
     );
 }
 
-async fn probed(behaviour: Behaviour) -> Summary {
+fn probe_settings() -> ExploreSettings {
     let mut settings = ExploreSettings::default();
     // The probes run before any random program.
     settings.steps = 1;
     settings.keeps_going = true;
     settings.has_small_data = true;
+    settings
+}
+
+async fn probed(behaviour: Behaviour) -> Summary {
+    probed_with(behaviour, probe_settings()).await
+}
+
+async fn probed_with(behaviour: Behaviour, settings: ExploreSettings) -> Summary {
     let mut summary = Summary::default();
     Explorer::new(service(behaviour), settings)
         .explore(&mut summary)
@@ -196,4 +204,155 @@ async fn a_service_that_rejects_even_the_simplest_filter_lacks_filters() {
         "{summary}"
     );
     assert!(summary.findings.is_empty(), "{summary}");
+}
+
+fn refused(error: &str) -> Answer {
+    response(
+        400,
+        &json!({ "__type": format!("x#{error}"), "message": "Not now" }),
+    )
+}
+
+#[tokio::test]
+async fn a_change_that_is_refused_for_ever_fails() {
+    let operations = [
+        "UpdateTable",
+        "UpdateTimeToLive",
+        "TagResource",
+        "UntagResource",
+    ];
+    let run = run(&pair(|call| match call.operation {
+        "UpdateTable" | "TagResource" => refused("LimitExceededException"),
+        "UpdateTimeToLive" | "UntagResource" => refused("ResourceInUseException"),
+        _ => call.forward(),
+    }))
+    .await;
+    for operation in operations {
+        let mut causes = run.items.unjudged();
+        assert!(
+            causes.any(|it| it.cause.operation == operation),
+            "{operation}"
+        );
+    }
+}
+
+/// Forwards a call, and edits the body of its response if that is a success.
+fn with_edited_success(call: Call<'_>, edit: fn(&mut Value)) -> Answer {
+    let answer = call.forward();
+    let (200, Ok(mut body)) = (answer.status, serde_json::from_slice(&answer.body)) else {
+        return answer;
+    };
+    edit(&mut body);
+    response(200, &body)
+}
+
+/// The causes that fail a program which raises the capacity of its table from 5 to 8.
+async fn causes_of_update(behaviour: Behaviour) -> Vec<String> {
+    let capacity = |units: u8| json!({ "ReadCapacityUnits": units, "WriteCapacityUnits": units });
+    let table = json!({
+        "TableName": "${t}",
+        "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
+        "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "S" }],
+        "ProvisionedThroughput": capacity(5),
+    });
+    let update = ProgramStep {
+        gap_s: 0,
+        operation: "UpdateTable".to_owned(),
+        body: Body::Json(json!({ "TableName": "${t}", "ProvisionedThroughput": capacity(8) })),
+        reading: Reading::Whole,
+    };
+    let program = Program {
+        tables: vec![table],
+        steps: vec![update],
+    };
+    let pair = pair(behaviour);
+    let result = pair.run(&program, "update").await;
+    assert_eq!(result.steps, 2);
+    let failing = result
+        .differences
+        .iter()
+        .filter(|it| pair.known(it).is_none());
+    failing.map(|it| it.cause.to_string()).collect()
+}
+
+fn showing_units<const UNITS: u8>(call: Call<'_>) -> Answer {
+    if call.operation != "UpdateTable" {
+        return call.forward();
+    }
+    with_edited_success(call, |body| {
+        body["TableDescription"]["ProvisionedThroughput"]["ReadCapacityUnits"] = UNITS.into();
+    })
+}
+
+#[tokio::test]
+async fn an_update_shows_the_capacity_before_or_after_it_and_no_other() {
+    assert_eq!(causes_of_update(showing_units::<5>).await, [""; 0]);
+    assert_eq!(causes_of_update(showing_units::<8>).await, [""; 0]);
+    let place = "UpdateTable at /TableDescription/ProvisionedThroughput/ReadCapacityUnits";
+    assert_eq!(
+        causes_of_update(showing_units::<6>).await,
+        [format!("{place}: expected a number, got a number")]
+    );
+}
+
+#[tokio::test]
+async fn a_change_may_be_refused_for_a_while() {
+    static CALL_COUNT: AtomicUsize = AtomicUsize::new(0);
+    let causes = causes_of_update(|call| match call.operation {
+        "UpdateTable" if CALL_COUNT.fetch_add(1, Ordering::Relaxed) < 3 => {
+            refused("ResourceInUseException")
+        }
+        _ => call.forward(),
+    });
+    assert_eq!(causes.await, [""; 0]);
+    assert_eq!(CALL_COUNT.load(Ordering::Relaxed), 4);
+}
+
+/// The causes that fail the probes of recovery programs without `--strict`, and those that are excused.
+async fn failing_and_excused(behaviour: Behaviour) -> [Vec<String>; 2] {
+    let mut settings = probe_settings();
+    settings.gate.needs_evidence = true;
+    let summary = probed_with(behaviour, settings).await;
+    let causes = |is_new: bool| {
+        let findings = summary.findings.iter().filter(|it| it.is_new == is_new);
+        Vec::from_iter(findings.map(|it| it.cause.clone()))
+    };
+    [causes(true), causes(false)]
+}
+
+#[tokio::test]
+async fn a_single_source_or_an_unknown_member_fails_no_recovery_program() {
+    let [failing, excused] = failing_and_excused(|call| {
+        with_edited_success(call, |body| {
+            let Some(export) = body.get_mut("ExportDescription") else {
+                return;
+            };
+            export["Engine"] = "ours".into();
+            match export.get_mut("IncrementalExportSpecification") {
+                Some(period) => drop(period.as_object_mut().unwrap().remove("ExportViewType")),
+                None => export["ExportType"] = "FULL_EXPORT".into(),
+            }
+        })
+    })
+    .await;
+    assert_eq!(failing, [""; 0]);
+    let is_excused = |name| excused.iter().any(|it| it.ends_with(name));
+    assert!(
+        is_excused("ExportViewType") && is_excused("Engine"),
+        "{excused:?}"
+    );
+    assert!(!is_excused("ExportType"), "{excused:?}");
+}
+
+#[tokio::test]
+async fn a_deleted_table_must_not_show_keys_that_it_never_had() {
+    let [failing, _] = failing_and_excused(|call| match call.operation {
+        "DeleteTable" => with_edited_success(call, |body| {
+            body["TableDescription"]["KeySchema"] =
+                json!([{ "AttributeName": "other", "KeyType": "HASH" }]);
+        }),
+        _ => call.forward(),
+    })
+    .await;
+    assert_eq!(failing, ["DeleteTable has wrong KeySchema"]);
 }

@@ -196,7 +196,7 @@ pub struct ExploreArgs {
     /// The lowest severity to check: data (the highest), behaviour or wording
     #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN_HEADING)]
     pub tier: Tier,
-    /// Also fail for the differences from the model that a stated doubt excuses
+    /// Also fail for the differences from the model that have weak evidence, or that a doubt allows
     #[arg(long, help_heading = KNOWN_HEADING)]
     pub(crate) strict: bool,
     /// Print every cause with its raw request and responses, and what the run has reached

@@ -62,7 +62,7 @@ impl Run {
         let target_name = None;
         let (known, matchers) = corpus::load(&corpus_source, target_name)?;
         let expectations = Expectations::default();
-        let matchers = matchers.with_gate(args.item_gate(&expectations));
+        let matchers = matchers.with_gate(args.gate(&expectations));
         let session = Session {
             args: &args,
             corpus_source,

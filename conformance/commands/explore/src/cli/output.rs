@@ -118,7 +118,7 @@ impl Session<'_> {
         self.gate_files
             .set_update(updated.text(), updated.cause_count());
         let (_, matchers) = corpus::load(&self.corpus_source, self.args.target.as_deref())?;
-        run.classify(&matchers.with_gate(self.args.item_gate(&updated)));
+        run.classify(&matchers.with_gate(self.args.gate(&updated)));
         Ok(())
     }
 

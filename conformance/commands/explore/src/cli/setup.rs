@@ -67,7 +67,7 @@ impl Session<'_> {
 
     /// Sets the `gate`, which decides which differences fail the run, and the features that the programs avoid.
     pub(super) fn apply_expectations(&self, settings: &mut Settings) {
-        settings.gate = self.expectations.gate(self.args.tier);
+        settings.gate = self.args.gate(&self.expectations);
         if self.args.update_expectations {
             // Everything that this run finds will be expected, wherever it shows, and must then hide nothing.
             settings.gate.judges_whole_programs = true;

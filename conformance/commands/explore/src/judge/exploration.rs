@@ -93,11 +93,7 @@ impl Exploration {
         // A path that was not judged is no obstacle to a pass if `--expectations` lists it as not offered.
         self.recovery.accept_known_gaps(matchers.gate());
         for finding in &mut self.recovery.findings {
-            // The gate holds the settings that decide whether a finding fails the run: the lowest severity (`tier`) that counts, and the
-            // causes that `--expectations` lists.
-            let gate = matchers.gate();
-            let is_new = finding.causes().any(|it| gate.fails(finding.tier, it));
-            finding.is_new = is_new;
+            finding.classify(matchers.gate());
         }
     }
 

@@ -3,6 +3,7 @@
 //! An *item program* is a random sequence of reads, writes and table operations. The search and the shrinker run one with
 //! [`Pair::run`].
 
+mod allowed;
 pub mod coverage;
 pub mod difference;
 mod essential;

@@ -11,7 +11,7 @@ use lookback_command::counted;
 use lookback_reproduce::replay::Listing;
 
 use super::truncate;
-use crate::judge::recovery::Summary;
+use crate::judge::recovery::{Finding, Summary};
 
 /// The maximum number of lines in each of the lists "not compared" and "not deleted".
 const LISTED_MAX: usize = 5;
@@ -32,6 +32,7 @@ impl fmt::Display for Summary {
             self.write_expected_findings(out)?;
             self.write_successes(out)?;
         }
+        self.write_excused_findings(out)?;
         write_list(out, "not compared", &self.not_compared)?;
         write_list(out, "not deleted", &self.leftovers)?;
         if let Some(reason) = &self.lost {
@@ -119,7 +120,7 @@ impl Summary {
                 features.join(", ")
             )?;
         }
-        let expected_count = self.findings.iter().filter(|it| !it.is_new).count();
+        let expected_count = self.expected_findings().count();
         if expected_count > 0 {
             writeln!(
                 out,
@@ -143,12 +144,24 @@ impl Summary {
         Ok(())
     }
 
-    /// Lists the findings that do not fail the run.
+    /// The findings that are expected, or below `--tier`.
+    fn expected_findings(&self) -> impl Iterator<Item = &Finding> {
+        self.findings
+            .iter()
+            .filter(|it| !it.is_new && !it.is_excused)
+    }
+
+    fn write_excused_findings(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let excused = self.findings.iter().filter(|it| it.is_excused);
+        let causes = Vec::from_iter(excused.map(|it| it.cause.clone()));
+        write_list(out, "weak evidence, so only --strict counts it", &causes)
+    }
+
     fn write_expected_findings(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.findings.iter().any(|it| !it.is_new) {
+        if self.expected_findings().next().is_some() {
             writeln!(out, "\nexpected, or below --tier:")?;
         }
-        for finding in self.findings.iter().filter(|it| !it.is_new) {
+        for finding in self.expected_findings() {
             writeln!(
                 out,
                 "  {:6}  {}: {}",

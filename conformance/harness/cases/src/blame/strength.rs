@@ -4,13 +4,13 @@
 //! weak evidence. But wrong items also violate the documented guarantee of their backup, export or import, and the strength of
 //! that guarantee then applies instead.
 //!
-//! Wrong items stay weak only where the sources disagree on which are right, as for a transaction at the very instant of a
-//! restore. A call that only prepares a case is blamed under its own clause.
+//! Wrong items stay weak only where the sources disagree on which are right, as for a write at the very instant of a
+//! restore. What is lost is never weak. A call that only prepares a case is blamed under its own clause.
 
 use crate::case::Case;
 use crate::corpus::{Corpus, Strength};
 use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepKind, Tier, Wanted};
-use crate::knowledge::rule_of_files;
+use crate::knowledge::{self, Weight, rule_of_files, rule_of_loss};
 use crate::stored::entry::Entry;
 
 /// The clause by which reads return what was written.
@@ -24,6 +24,8 @@ const RESPONSE_CLAUSE: &str = "WIRE-002";
 pub struct CaseEvidence {
     /// How well the case's own expectations are supported.
     pub case_strength: Strength,
+    /// The id of the clause that the case is about.
+    case_clause: String,
     /// The best supported clause that the case cites, with its id.
     strongest_cited: Option<(Strength, String)>,
     /// All clauses that the case cites.
@@ -52,6 +54,7 @@ impl CaseEvidence {
         let paths = RecoveryPath::ALL.into_iter().filter(applies);
         Self {
             case_strength,
+            case_clause: case.clause().to_owned(),
             live_reads: strength(LIVE_READS_CLAUSE).filter(|_| !is_disputed),
             response: strength(RESPONSE_CLAUSE),
             cited: strongest_cited.clone().collect(),
@@ -84,7 +87,8 @@ impl CaseEvidence {
     }
 
     /// Like [`Self::stronger_clause`], for the first data difference of a failure that has such a clause.
-    /// A difference that a live table shows too violates the clause of live reads, and a crash that of responses.
+    /// A difference that a live table shows too violates the clause of live reads, a crash that of responses, and a loss
+    /// that by which a table, a backup or an item lasts.
     pub fn stronger_clause_for_failure(
         &self,
         failure: Option<&Findings>,
@@ -98,12 +102,28 @@ impl CaseEvidence {
         if data.iter().any(|it| it.recovery_path().is_some()) {
             data.retain(|it| !it.blamed.is_live_table());
         }
-        data.into_iter().find_map(|it| {
+        let of_wrong_items = data.into_iter().find_map(|it| {
             if it.blamed.is_live_table() {
                 return self.live_reads.map(|it| (it, LIVE_READS_CLAUSE));
             }
             self.stronger_clause(Entry::all_of(it).first()?)
-        })
+        });
+        of_wrong_items.or_else(|| self.clause_of_loss(failure?))
+    }
+
+    /// The clause that a loss breaks, in a case whose own evidence is weak.
+    fn clause_of_loss(&self, failure: &Findings) -> Option<(Strength, &str)> {
+        if !self.case_strength.is_weak() {
+            return None;
+        }
+        let id = rule_of_loss(&failure.counted(), &self.case_clause)?;
+        Some((knowledge::clause(id)?.strength, id))
+    }
+
+    /// How much a failure of the case counts against the service.
+    pub fn weight(&self, failure: Option<&Findings>) -> Weight {
+        let findings = failure.map(Findings::counted).unwrap_or_default();
+        Weight::of(&findings, &self.case_clause, self.strength(failure))
     }
 
     /// The clause of what went wrong, in a case that cites other promises first: the one that the difference names, that of a
@@ -151,7 +171,7 @@ impl CaseEvidence {
     }
 
     /// How well the clause that this failure violates is supported.
-    pub fn strength(&self, failure: Option<&Findings>) -> Strength {
+    fn strength(&self, failure: Option<&Findings>) -> Strength {
         // The records of a case are evidence for its steps. A relation, which is of no one step, has only that of its own clause.
         let of_finding = |finding: &Finding| {
             let clause = finding

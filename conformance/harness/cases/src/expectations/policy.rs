@@ -21,6 +21,7 @@ use super::{KnownDifferences, Standing};
 use crate::blame::strength::CaseEvidence;
 use crate::corpus::Corpus;
 use crate::finding::{Finding, Tier};
+use crate::knowledge::Weight;
 use crate::stored::expectations::migrate;
 use crate::verdict::{CaseResult, Verdict, counting_only};
 
@@ -145,13 +146,14 @@ impl Policy {
     fn standing_even_if_new(&self, run: &CaseResult) -> Standing {
         let case_evidence = self.case_evidence.get(&run.id);
         // A user's own case needs no evidence.
-        let is_weak = !run.id.starts_with(super::OWN)
-            && case_evidence.is_some_and(|it| it.strength(run.failure.as_ref()).is_weak());
+        let weight = case_evidence
+            .filter(|_| !run.id.starts_with(super::OWN))
+            .map_or(Weight::Firm, |it| it.weight(run.failure.as_ref()));
         if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {
             return self.rules.standing_up_to_tier(
                 self.tier,
                 &self.restricted_to_tiers(run),
-                is_weak,
+                weight,
             );
         }
         let is_in_scope = |tier: Option<Tier>| tier.is_some_and(|tier| tier <= self.tier);
@@ -162,7 +164,7 @@ impl Policy {
             Verdict::Pass if are_all_known_differences_ignored && self.tier < Tier::Wording => {
                 Standing::Expected
             }
-            _ => self.rules.standing_up_to_tier(self.tier, run, is_weak),
+            _ => self.rules.standing_up_to_tier(self.tier, run, weight),
         }
     }
 }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Expectations;
 use crate::finding::Tier;
+use crate::knowledge::{Strictness, Weight};
 use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseResult, Verdict};
 
@@ -35,18 +36,20 @@ pub struct Rules {
 }
 
 impl Rules {
-    /// Compares a result with the expected one. `is_weak`: the case is based on weak evidence.
+    /// Compares a result with the expected one. `weight` is that of its failure.
     /// Differences that are less severe than `tier` are ignored.
     pub(crate) fn standing_up_to_tier(
         &self,
         tier: Tier,
         run: &CaseResult,
-        is_weak: bool,
+        weight: Weight,
     ) -> Standing {
         let file = self.expectations.as_ref();
         let recorded_verdict = file.and_then(|file| file.recorded_verdict(&run.id));
-        // Weak evidence is a reason not to demand a behaviour, but none to overlook that it has changed.
-        let is_weak = is_weak && recorded_verdict.is_none() && !self.strict;
+        let is_weak = !weight.fails(Strictness {
+            is_strict: self.strict,
+            has_earlier_result: recorded_verdict.is_some(),
+        });
         if let Some((standing, _)) = self.compare_failure(run, tier) {
             return match standing {
                 Standing::Unexpected if is_weak => Standing::Weak,

@@ -7,6 +7,7 @@ use super::{Expectations, Expected, Standing};
 use crate::case::Case;
 use crate::case::load;
 use crate::finding::Tier;
+use crate::knowledge::Weight;
 use crate::pattern::Difference;
 use crate::stored::Failure;
 use crate::verdict::{CaseResult, Verdict};
@@ -49,7 +50,7 @@ fn a_listed_failure_is_expected() {
         rules_expecting(Verdict::Fail).standing_up_to_tier(
             Tier::Wording,
             &run("a/b", Verdict::Fail),
-            false
+            Weight::Firm
         ),
         Standing::Expected
     );
@@ -61,7 +62,7 @@ fn a_pass_of_a_listed_failure_is_unexpected() {
         rules_expecting(Verdict::Fail).standing_up_to_tier(
             Tier::Wording,
             &run("a/b", Verdict::Pass),
-            false
+            Weight::Firm
         ),
         Standing::Unexpected
     );
@@ -69,7 +70,7 @@ fn a_pass_of_a_listed_failure_is_unexpected() {
         rules_expecting(Verdict::Fail).standing_up_to_tier(
             Tier::Wording,
             &run("a/b", Verdict::Pass),
-            true
+            Weight::Weak
         ),
         Standing::Unexpected
     );
@@ -81,7 +82,7 @@ fn an_unlisted_unsupported_case_is_unexpected_only_with_an_expectation_file() {
         rules_expecting(Verdict::Fail).standing_up_to_tier(
             Tier::Wording,
             &run("a/c", Verdict::Unsupported),
-            false
+            Weight::Firm
         ),
         Standing::Unexpected
     );
@@ -89,7 +90,7 @@ fn an_unlisted_unsupported_case_is_unexpected_only_with_an_expectation_file() {
         Rules::default().standing_up_to_tier(
             Tier::Wording,
             &run("a/c", Verdict::Unsupported),
-            false
+            Weight::Firm
         ),
         Standing::Expected
     );
@@ -102,15 +103,23 @@ fn a_failure_on_weak_evidence_counts_only_when_strict() {
         ..Rules::default()
     };
     assert_eq!(
-        Rules::default().standing_up_to_tier(Tier::Wording, &run("a/c", Verdict::Fail), true),
+        Rules::default().standing_up_to_tier(
+            Tier::Wording,
+            &run("a/c", Verdict::Fail),
+            Weight::Weak
+        ),
         Standing::Weak
     );
     assert_eq!(
-        strict.standing_up_to_tier(Tier::Wording, &run("a/c", Verdict::Fail), true),
+        strict.standing_up_to_tier(Tier::Wording, &run("a/c", Verdict::Fail), Weight::Weak),
         Standing::Unexpected
     );
     assert_eq!(
-        Rules::default().standing_up_to_tier(Tier::Wording, &run("a/c", Verdict::Fail), false),
+        Rules::default().standing_up_to_tier(
+            Tier::Wording,
+            &run("a/c", Verdict::Fail),
+            Weight::Firm
+        ),
         Standing::Unexpected
     );
 }
@@ -121,7 +130,7 @@ fn an_indeterminate_verdict_is_expected_only_if_listed() {
         rules_expecting(Verdict::Fail).standing_up_to_tier(
             Tier::Wording,
             &run("a/b", Verdict::Indeterminate),
-            false
+            Weight::Firm
         ),
         Standing::Unsettled
     );
@@ -129,7 +138,7 @@ fn an_indeterminate_verdict_is_expected_only_if_listed() {
         rules_expecting(Verdict::Indeterminate).standing_up_to_tier(
             Tier::Wording,
             &run("a/b", Verdict::Indeterminate),
-            false
+            Weight::Firm
         ),
         Standing::Expected
     );
@@ -204,7 +213,7 @@ fn a_generated_reason_masks_the_run_specific_name_prefix() {
 fn a_known_failure_survives_a_run_that_is_too_short_to_reproduce_it() {
     let mut timed_out = run("a/b", Verdict::Indeterminate);
     assert_eq!(
-        rules_expecting(Verdict::Fail).standing_up_to_tier(Tier::Wording, &timed_out, false),
+        rules_expecting(Verdict::Fail).standing_up_to_tier(Tier::Wording, &timed_out, Weight::Firm),
         Standing::Unsettled
     );
     timed_out.reason = Some(format!(
@@ -212,7 +221,7 @@ fn a_known_failure_survives_a_run_that_is_too_short_to_reproduce_it() {
         crate::verdict::reason::CUT_SHORT
     ));
     assert_eq!(
-        rules_expecting(Verdict::Fail).standing_up_to_tier(Tier::Wording, &timed_out, false),
+        rules_expecting(Verdict::Fail).standing_up_to_tier(Tier::Wording, &timed_out, Weight::Firm),
         Standing::Expected
     );
     let mut file = rules_expecting(Verdict::Fail).expectations.unwrap();

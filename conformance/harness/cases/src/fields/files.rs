@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 
 use super::classes::sections_of;
-use super::compare::{Call, finding};
+use super::compare::Call;
+use super::report::finding;
 use super::{Assertion, Comparison, Differences, Shadow};
 use crate::finding::{Finding, Got};
 use crate::json::Json;
@@ -122,20 +123,22 @@ impl Shadow {
         let input = json!({ "ExportArn": self.memory.arns.get(arn).ok_or(UnknownToModel)? });
         let (model, summary) = &self.export_of_model(&input).await.ok_or(UnknownToModel)?;
         let shown = document.get("description").ok_or(UnusableResponse)?;
-        let call = Call::new("DescribeExport", &input, step, self.note_time(env).await?);
         let (line_count, mut found) = (document.pointer("/sums/data"), Vec::new());
+        let call = Call {
+            line_count,
+            ..Call::new("DescribeExport", &input, step, self.note_time(env).await?)
+        };
         let counts = [model, shown].map(
             |it| json!({ "ItemCount": it.get("ItemCount").unwrap_or(line_count.unwrap_or(it)) }),
         );
-        for (section, _) in sections_of(call.operation).take(1) {
+        for (section, _) in sections_of(call.operation) {
             let mut walk = self.walk(call, section, &["description"], [model, shown], &mut found);
-            walk.line_count = line_count;
             walk.compare(counts.first(), counts.last());
         }
         for (section, root) in sections_of(SUMMARY).take(1) {
             let [own, other] = [Some(summary), document.get(root)].map(|it| it.map(with_seconds));
             let mut walk = self.walk(call, section, &[root], [model, shown], &mut found);
-            (walk.call.name, walk.line_count) = (SUMMARY, line_count);
+            walk.call.name = SUMMARY;
             walk.compare(own.as_ref(), other.as_ref());
         }
         let (records, latency_s) = (document.list("records"), self.memory.latency_s);

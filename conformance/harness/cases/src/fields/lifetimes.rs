@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::Shadow;
-use super::compare::{Walk, Wrong};
+use super::compare::Walk;
+use super::report::Wrong;
 use super::values::{LAG_S, TEST_LATENCY_S, TOLERANCE_S, clock_before};
 use crate::json::Json;
 use crate::margins::{DAY_S, RETENTION_S};
@@ -60,8 +61,7 @@ impl Shadow {
         let pointer =
             "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
         let period_s = recovery.at(pointer).as_f64()? * DAY_S;
-        let description = self.ask("DescribeTable", &input).await?;
-        let id = description.text("/Table/TableId")?.to_owned();
+        let id = self.describe_table(table).await.text("TableId")?.to_owned();
         self.memory.lifetimes.periods_s.insert(id, period_s);
         Some(())
     }
@@ -78,7 +78,7 @@ impl Walk<'_> {
         let expiries_s = |lifetime_s: f64| {
             created_s + lifetime_s - TOLERANCE_S..=created_s + lifetime_s + late_s
         };
-        let backup = self.memory.lifetimes.backups.get_mut(self.subject);
+        let backup = self.memory.lifetimes.backups.get_mut(self.described.arn);
         let lifetimes_s = match &backup {
             Some(backup) => backup.lifetimes_s.clone(),
             None => vec![RETENTION_S],

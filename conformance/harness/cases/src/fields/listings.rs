@@ -3,7 +3,10 @@
 use serde_json::{Value, json};
 
 use super::classes::{Class, sections_of};
-use super::compare::{Call, Part, Wrong, arn_of, is_pending, status_of};
+use super::compare::Call;
+use super::description::{arn_of, description, is_pending, status_of};
+use super::position::Part;
+use super::report::{How, Wrong};
 use super::{Differences, Shadow};
 use crate::json::Json;
 use crate::verdict::trail::NotCompared::UnknownToModel;
@@ -47,6 +50,30 @@ impl Shadow {
         };
         only(models, &|it| self.memory.arn(it).is_some())
             .zip(only(shown, &|it| self.memory.arns.contains_key(it)))
+    }
+
+    /// The rule by which the jobs of one table are listed, if this one is of a table that has since been deleted.
+    async fn clause_of_earlier_table(&self, call: Call<'_>, arn: &str) -> Option<&'static str> {
+        let (describe, input, clause) = match call.operation {
+            "ListExports" => (
+                "DescribeExport",
+                json!({ "ExportArn": arn }),
+                "EXPORT-API-016",
+            ),
+            "ListImports" => (
+                "DescribeImport",
+                json!({ "ImportArn": arn }),
+                "SURVIVAL-010",
+            ),
+            _ => return None,
+        };
+        let listed_table = call.input.text("TableArn")?;
+        let response = self.ask(describe, &input).await?;
+        let job = description(&response);
+        let table = self.describe_table(listed_table).await;
+        let is_earlier =
+            job.is("TableArn", listed_table) && job.get("TableId") != table.get("TableId");
+        is_earlier.then_some(clause)
     }
 
     pub(super) async fn compare_listing(
@@ -118,7 +145,7 @@ impl Shadow {
             };
             let mut walk = self.walk(call, section, &[], [model, shown], &mut found);
             walk.variables.extend(source);
-            walk.parts = vec![
+            walk.position.parts = vec![
                 Part::Field(row.path.to_owned()),
                 Part::Element(index, selector),
             ];
@@ -145,9 +172,9 @@ impl Shadow {
                 json!({ "$one_of": lengths }),
             )
             .by(page_clause);
-            let mut walk = self.walk(call, section, &[row.path], [&Value::Null; 2], &mut found);
-            walk.root_count = 0;
-            walk.report(row, "has too many", wrong, Some(&entries.len().into()));
+            let mut walk = self.walk(call, section, &[], [&Value::Null; 2], &mut found);
+            walk.position.parts = vec![Part::Field(row.path.to_owned())];
+            walk.report(row, How::TooManyEntries, wrong, Some(&entries.len().into()));
         }
         let listed = Value::from_iter(entries.iter().filter_map(|it| it.text(id)));
         for (arn, is_extra) in wrong_entries {
@@ -155,17 +182,20 @@ impl Shadow {
             let entry = json!({ id: "${listed}" });
             let (how, wrong) = match is_extra {
                 true => (
-                    "has an extra entry in",
+                    How::ExtraEntry,
                     Wrong::new(format!("no {own}"), json!({ "$lacks": entry })),
                 ),
                 false => (
-                    "lacks an entry in",
+                    How::MissingEntry,
                     Wrong::new(own, json!({ "$contains": [entry] })),
                 ),
             };
-            let wrong = wrong.with("listed", source.clone());
-            let mut walk = self.walk(call, section, &[row.path], [&Value::Null; 2], &mut found);
-            walk.root_count = 0;
+            let wrong = Wrong {
+                clause: self.clause_of_earlier_table(call, &arn).await,
+                ..wrong.with("listed", source.clone())
+            };
+            let mut walk = self.walk(call, section, &[], [&Value::Null; 2], &mut found);
+            walk.position.parts = vec![Part::Field(row.path.to_owned())];
             walk.report(row, how, wrong, Some(&listed));
         }
         Ok(found)

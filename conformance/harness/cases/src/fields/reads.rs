@@ -6,8 +6,8 @@ use lookback_checker::relations::SOURCE_CLAUSE;
 use lookback_client::Request;
 use serde_json::{Value, json};
 
-use super::compare::{Call, is_pending, status_of};
-use super::shadow::{description, source_table};
+use super::compare::Call;
+use super::description::{description, is_pending, source_table, status_of};
 use super::{Assertion, Differences, Shadow};
 use crate::finding::Finding;
 use crate::json::{Json, body_of};
@@ -104,7 +104,11 @@ impl Shadow {
         if model.is(recovery, "DISABLED") {
             open.push("ContinuousBackupsStatus");
         }
-        let mut found = self.compare_as(operation, call, [&model, shown], &open);
+        let call = Call {
+            open: &open,
+            ..call
+        };
+        let mut found = self.compare_responses(call, [&model, shown]);
         let [model, shown] = [&model, shown].map(description);
         let has_count = operation == "DescribeBackup" && !has_ended;
         let count = has_count.then(|| self.writes.wrong_count(step, model, shown));
@@ -163,7 +167,7 @@ fn fit_to_copy(finding: &mut Finding, is_imported: bool) {
     };
     let name = format!("DescribeTable of {kind} table");
     assertion.title = assertion.title.replacen("DescribeTable", &name, 1);
-    if is_imported {
+    if is_imported && finding.clause.is_some() {
         finding.clause = Some(rule_of_imported.to_owned());
     }
     // The model has no summary here, and has to pass the test.

@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::classes::{Class, Row};
-use super::compare::{Part, Walk, Wrong, is_pending};
+use super::compare::Walk;
+use super::description::is_pending;
 use super::lifetimes::Lifetimes;
+use super::report::Wrong;
 use super::{FROM_MODEL, Source};
 use crate::json::elements;
 
@@ -27,6 +29,8 @@ struct Known {
 /// What the calls so far have established.
 #[derive(Default)]
 pub(super) struct Memory {
+    /// What `${case}` stands for.
+    pub prefix: String,
     /// By the kind of fact and its owner in the model, as `Walk::memory_key` gives them.
     known: BTreeMap<(String, String), Known>,
     /// The model's ARN for each of the service's.
@@ -41,6 +45,13 @@ pub(super) struct Memory {
 }
 
 impl Memory {
+    pub fn of_case(prefix: &str) -> Self {
+        Self {
+            prefix: prefix.to_owned(),
+            ..Self::default()
+        }
+    }
+
     fn identity(&self, name: &str, model: &str) -> Option<&Known> {
         self.known.get(&(name.to_owned(), model.to_owned()))
     }
@@ -103,11 +114,8 @@ pub(super) fn clock_before(step: usize, offset_s: f64) -> Source {
 impl Walk<'_> {
     /// A value of the model as a pattern. Outside lists, the shrinker can ask the model again after each edit.
     fn literal(&self, model: &Value) -> Wrong {
-        let is_in_list = self.parts.iter().any(|it| matches!(it, Part::Element(..)));
-        let value = model
-            .as_str()
-            .map_or_else(|| model.clone(), |it| self.template(it));
-        let pattern = if is_in_list {
+        let value = self.template(model);
+        let pattern = if self.position.is_in_list() {
             value.clone()
         } else {
             FROM_MODEL.into()
@@ -118,30 +126,34 @@ impl Walk<'_> {
         }
     }
 
-    fn template(&self, text: &str) -> Value {
-        text.replace(self.prefix, "${case}").into()
+    /// A value without the names of this run.
+    pub fn template(&self, value: &Value) -> Value {
+        match value.as_str() {
+            Some(text) => text.replace(&self.memory.prefix, "${case}").into(),
+            None => value.clone(),
+        }
     }
 
-    pub fn compare_values(
-        &mut self,
-        row: &Row,
-        name: &str,
-        model: &Value,
-        shown: &Value,
-    ) -> Option<Wrong> {
+    pub fn compare_values(&mut self, row: &Row, model: &Value, shown: &Value) -> Option<Wrong> {
+        let name = self.position.name();
+        let name = name.as_str();
         match row.class {
             Class::Equal | Class::Count => {
                 let is_passing =
                     name.ends_with("Status") && (is_pending(shown) || is_pending(model));
                 (!is_same(model, shown, 0.0) && !is_passing).then(|| self.literal(model))
             }
-            Class::Status => self.compare_statuses(model, shown),
+            Class::Status => self.compare_statuses(name, model, shown),
+            Class::Text => {
+                (!shown.is_string()).then(|| Wrong::new("a text", json!({ "$type": "string" })))
+            }
+            Class::Past => self.compare_with_present(shown),
             Class::Statistic => {
                 let is_size = shown.as_f64().is_some_and(|it| it >= 0.0);
                 (!is_size).then(|| Wrong::new("a number from 0", json!({ "$at_least": 0 })))
             }
             Class::Lines => {
-                let count = self.line_count.filter(|it| !is_same(it, shown, 0.0))?;
+                let count = self.call.line_count.filter(|it| !is_same(it, shown, 0.0))?;
                 let wanted = format!("{count}, the number of lines in the data files");
                 Some(Wrong {
                     wanted,
@@ -149,11 +161,14 @@ impl Walk<'_> {
                 })
             }
             Class::Key => {
-                let (arn, source) = self.memory.arn(self.subject)?;
-                let with_id = |id| Some(model.as_str()?.replace(id_of(self.subject), id));
+                let (arn, source) = self.memory.arn(self.described.arn)?;
+                let with_id = |id| Some(model.as_str()?.replace(id_of(self.described.arn), id));
                 let key = Value::from(with_id(id_of(arn))?);
                 let id = Source::Before(self.call.step, json!({ "$last": ["${export}", "/"] }));
-                let wrong = Wrong::new(key.to_string(), self.template(&with_id("${export_id}")?));
+                let wrong = Wrong::new(
+                    key.to_string(),
+                    self.template(&with_id("${export_id}")?.into()),
+                );
                 (key != *shown).then(|| wrong.with("export", source.clone()).with("export_id", id))
             }
             // The label of a stream is a time of unknown precision, which two streams may share.
@@ -163,16 +178,25 @@ impl Walk<'_> {
             Class::Arn | Class::Id | Class::Kept | Class::Time => {
                 self.compare_with_known(row.class, name, model, shown)
             }
-            Class::Entries | Class::File | Class::Items | Class::Write | Class::Unspecified => None,
+            // These are compared elsewhere, or not at all.
+            Class::Entries
+            | Class::Cursor
+            | Class::File
+            | Class::Items
+            | Class::Write
+            | Class::Undocumented => None,
         }
     }
 
     /// A job may end at once. Once it has ended, it keeps its status.
-    fn compare_statuses(&self, model: &Value, shown: &Value) -> Option<Wrong> {
-        let ended = self.memory.ended.get(self.subject).map(|it| &it.0);
+    fn compare_statuses(&self, name: &str, model: &Value, shown: &Value) -> Option<Wrong> {
+        let ended = self.memory.ended.get(self.described.arn).map(|it| &it.0);
         let allowed = match (model.as_str()?, ended) {
             ("DELETED", _) => {
                 return (shown != model).then(|| self.literal(model).by("BACKUP-DELETE-001"));
+            }
+            _ if name == "IndexStatus" && self.call.operation != "CreateTable" => {
+                json!(["CREATING", "UPDATING", "DELETING", "ACTIVE"])
             }
             _ if self.call.operation == "DeleteTable" => {
                 return (shown != model).then(|| self.literal(model).by("TABLE-012"));
@@ -188,6 +212,17 @@ impl Walk<'_> {
             .then(|| Wrong::new(words, json!({ "$one_of": allowed })))
     }
 
+    /// The model cannot know when the service has dated a change, but that is over.
+    fn compare_with_present(&self, shown: &Value) -> Option<Wrong> {
+        let now_s = self.call.now_s + TOLERANCE_S;
+        if shown.as_f64().is_some_and(|it| it <= now_s) {
+            return None;
+        }
+        let pattern = json!({ "$at_most": "${latest}" });
+        let latest = clock_before(self.call.step, TEST_LATENCY_S);
+        Some(Wrong::new(format!("a time until {now_s:.0}"), pattern).with("latest", latest))
+    }
+
     /// Identifies the fact that a field shows. Several fields can show one fact, as a table's creation time is in its backups too.
     fn memory_key(&self, class: Class, name: &str, model: &Value) -> (String, String) {
         let value = model
@@ -196,15 +231,23 @@ impl Walk<'_> {
         let (kind, owner) = match (class, name) {
             (Class::Arn, _) => ("arn", value.as_str()),
             (Class::Id, _) => ("id", value.as_str()),
-            (_, "CreationDateTime" | "TableCreationDateTime") => ("table time", self.table_id),
-            (_, "BackupCreationDateTime") => ("backup time", self.subject),
-            (_, "RestoreDateTime") => match self.source_backup {
+            (_, "CreationDateTime" | "TableCreationDateTime") => {
+                ("table time", self.described.table_id)
+            }
+            (_, "BackupCreationDateTime") => ("backup time", self.described.arn),
+            (_, "RestoreDateTime") => match self.described.source_backup {
                 Some(backup) => ("backup time", backup),
-                None => ("restore time", self.table_id),
+                None => ("restore time", self.described.table_id),
             },
-            _ => (name, self.subject),
+            _ => (name, self.described.arn),
         };
         (kind.to_lowercase(), owner.to_owned())
+    }
+
+    /// Whether an earlier response has shown the fact of the current field.
+    pub fn was_shown(&self, row: &Row, model: &Value) -> bool {
+        let key = self.memory_key(row.class, &self.position.name(), model);
+        self.memory.known.contains_key(&key)
     }
 
     /// The service chooses these values. Wherever the model repeats its own, the service has to repeat its own.
@@ -256,8 +299,12 @@ impl Walk<'_> {
                 .or_insert_with(|| key.1.clone());
         }
         // A wrong time says nothing about what later responses have to show, and no call returns a manifest.
-        if (class != Class::Time || wrong.is_none()) && !self.is_of_files() {
-            let source = Source::Response(call.step, call.operation.to_owned(), self.pointer());
+        if (class != Class::Time || wrong.is_none()) && !call.is_of_files() {
+            let source = Source::Response(
+                call.step,
+                call.operation.to_owned(),
+                self.position.pointer(),
+            );
             let value = shown.clone();
             self.memory.known.insert(key, Known { value, source });
         }
@@ -267,7 +314,7 @@ impl Walk<'_> {
     fn compare_new_arns(&self, model: &Value, shown: &Value) -> Option<Wrong> {
         let wanted = resource(model.as_str()?)?;
         let end = if wanted.ends_with('/') { "" } else { "$" };
-        let pattern = json!({ "$regex": self.template(&format!(":{wanted}{end}")) });
+        let pattern = json!({ "$regex": self.template(&format!(":{wanted}{end}").into()) });
         let wrong = Wrong::new(format!("an ARN with :{wanted}"), pattern);
         (shown.as_str().and_then(resource) != Some(wanted)).then(|| {
             match wanted.rsplit('/').nth(1) {

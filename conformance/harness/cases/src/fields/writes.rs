@@ -11,7 +11,7 @@ use lookback_client::body::{ItemWrite, WriteKind, item_writes, table_name};
 use serde_json::{Value, json};
 
 use super::classes::sections_of;
-use super::compare::finding;
+use super::report::finding;
 use super::values::clock_before;
 use super::{Assertion, Differences};
 use crate::equality::{are_equal, canonical_key};

@@ -113,10 +113,24 @@ pub fn subjects() -> Vec<Subject> {
 pub(super) fn path_in_response(operation: &str, pointer: &str) -> Option<String> {
     let segments = || pointer.split('/').skip(1);
     let output = shapes_of(operation)?.output.as_deref()?;
-    path_in(output, segments()).or_else(|| path_in_error(operation, segments()))
+    let in_output = follow(output, segments()).map(|(path, _)| path);
+    in_output.or_else(|| path_in_error(operation, segments()))
 }
 
-fn path_in<'s>(mut shape: &Shape, segments: impl Iterator<Item = &'s str>) -> Option<String> {
+/// Whether the API declares a number at this pointer into a response. A time is none.
+pub fn is_number(operation: &str, pointer: &str) -> bool {
+    let output = shapes_of(operation).and_then(|it| it.output.as_deref());
+    let member = output.and_then(|it| follow(it, pointer.split('/').skip(1)));
+    member.is_some_and(|(_, shape)| {
+        matches!(shape.kind, Kind::Integer(_) | Kind::Long(_) | Kind::Double)
+    })
+}
+
+/// The path and the shape of the member that the segments of a pointer lead to, or into.
+fn follow<'s>(
+    mut shape: &Shape,
+    segments: impl Iterator<Item = &'s str>,
+) -> Option<(String, &Shape)> {
     let mut path = String::new();
     for segment in segments {
         shape = match &shape.kind {
@@ -128,7 +142,7 @@ fn path_in<'s>(mut shape: &Shape, segments: impl Iterator<Item = &'s str>) -> Op
             _ => break,
         };
     }
-    (!path.is_empty()).then_some(path)
+    (!path.is_empty()).then_some((path, shape))
 }
 
 fn path_in_error<'s>(

@@ -190,7 +190,7 @@ impl<'f, 'c> Citation<'f, 'c> {
             Place::Status | Place::Error => self.rule_of_outcome(),
             Place::Rate => table::rule_named(Topic::Rates, self.operation),
             _ if self.has_wrong_stored_items() => self.rule_of_live_items(),
-            _ if finding.step.kind == StepKind::Export => self.rule_of_manifest(),
+            _ if finding.step.kind == StepKind::Export => rule_of_manifest(finding),
             _ => self.rule_of_member(),
         }
     }
@@ -258,13 +258,13 @@ impl<'f, 'c> Citation<'f, 'c> {
         let option = options
             .iter()
             .rfind(|it| OPTIONS_OF_CONTENT.contains(&it.path.as_str()))?;
-        option.row.ruling().rule()
+        Some(option.row.clause)
     }
 
     /// The rule of the most specific of some options. Unless the failure needs them all, they have to agree on it.
     fn rule_of_options(&self, options: &[&Placed]) -> Option<&'static str> {
         if self.is_minimal() {
-            return options.last()?.row.ruling().rule();
+            return Some(options.last()?.row.clause);
         }
         shared_rule(options)
     }
@@ -306,7 +306,7 @@ impl<'f, 'c> Citation<'f, 'c> {
             return None;
         }
         match deciding_options(call.operation, call.request).last() {
-            Some(option) => option.row.ruling().rule(),
+            Some(option) => Some(option.row.clause),
             None if call.is(Operation::PutItem) => None,
             None => rule_of_operation(call.operation),
         }
@@ -351,20 +351,11 @@ impl<'f, 'c> Citation<'f, 'c> {
         let row = row_at(self.operation, &pointer)?;
         let options = deciding_options(self.operation, &self.request);
         if row.class != Class::Entries || options.is_empty() {
-            return row.ruling().rule();
+            return row.rule();
         }
         // A SYSTEM backup is listed only on request, so that option does not say why one is missing.
         let filters = Vec::from_iter(options.into_iter().filter(|it| it.path != "BackupType"));
         self.rule_of_options(&filters)
-    }
-
-    fn rule_of_manifest(&self) -> Option<&'static str> {
-        let pointer = self.finding.wildcard_pointer()?.replace("/*", "");
-        let path = pointer.strip_prefix('/')?;
-        let files = ["manifest-summary.json", "manifest-files.json"].into_iter();
-        let mut rows = files.flat_map(|it| table::rows_of(Topic::Recovery, it));
-        let placed = rows.find(|it| it.path == path)?;
-        placed.row.ruling().rule()
     }
 
     /// The rule that the finding breaks if it is about a table that was restored.
@@ -377,10 +368,17 @@ impl<'f, 'c> Citation<'f, 'c> {
             return table::rule_named(Topic::Restored, self.operation);
         }
         let path = path_in_response(self.operation, finding.pointer()?)?;
-        table::row(Topic::Recovery, self.operation, &path)?
-            .ruling()
-            .rule()
+        table::row(Topic::Recovery, self.operation, &path)?.rule()
     }
+}
+
+/// The rule of the field of a manifest that a finding is about. `None` if no manifest has such a field.
+pub(super) fn rule_of_manifest(finding: &Finding) -> Option<&'static str> {
+    let pointer = finding.wildcard_pointer()?.replace("/*", "");
+    let path = pointer.strip_prefix('/')?;
+    let files = ["manifest-summary.json", "manifest-files.json"].into_iter();
+    let mut rows = files.flat_map(|it| table::rows_of(Topic::Recovery, it));
+    Some(rows.find(|it| it.path == path)?.row.clause)
 }
 
 /// The rows of the options that select or change what a request is about.
@@ -392,7 +390,7 @@ fn deciding_options(operation: &str, request: &Value) -> Vec<&'static Placed> {
 
 /// The rule of some options, if they all have the same.
 fn shared_rule(options: &[&Placed]) -> Option<&'static str> {
-    let rule = options.first()?.row.ruling().rule()?;
+    let rule = options.first()?.row.clause;
     options
         .iter()
         .all(|it| it.row.clause == rule)

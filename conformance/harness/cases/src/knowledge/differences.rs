@@ -8,18 +8,19 @@
 //! | any other error is missing, or is replaced | that of the expected error |
 //! | the message of an error | a doubt, unless the row of the error has a record for it |
 //!
-//! The section `doubts` excuses single pairs of outcomes before that. Nothing excuses a server error.
+//! The section `doubts` allows single pairs of outcomes before that. Nothing excuses a server error.
 
 use lookback_protocol::error::ErrorCode;
 use serde_json::Value;
 
 use super::Ruling;
-use super::api::{is_about_items, path_in_response};
-use super::request::{Fault, Irregularity, Survey};
-use super::table::{self, COMMON, Class, Doubt, Presence, TABLE, Topic};
+use super::api::{is_about_items, is_number, path_in_response};
+use super::changes::reason_for_absence;
+use super::doubts::doubt_about_request;
+use super::request::{Fault, Survey};
+use super::table::{self, Class, Presence, Row, Topic};
 use crate::json::Json;
 
-const UNDOCUMENTED_MEMBER: &str = "The API has no such member, so an SDK ignores it.";
 const WORDING: &str = "The wording of a message varies by region and release.";
 const APPROXIMATE: &str = "The value is approximate, or differs between accounts.";
 const EMPTY_AS_ABSENT: &str = "An empty or false member says no more than an absent one.";
@@ -46,9 +47,15 @@ pub enum Outcome<'n> {
 /// How a member of a response differs from the expected one. It `is_empty` if it is an empty list or map, or false.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deviation {
-    Missing { is_empty: bool },
-    Extra { is_empty: bool },
+    Missing {
+        is_empty: bool,
+    },
+    Extra {
+        is_empty: bool,
+    },
     Value,
+    /// It has another JSON type than the API declares.
+    Type,
 }
 
 /// A request whose outcome differs.
@@ -63,18 +70,35 @@ pub struct Call<'c> {
     pub is_minimal: bool,
 }
 
+/// The path and the row of the member that `pointer` leads to or into. `None` if the API has no such member.
+fn documented_member(operation: &str, pointer: &str) -> Option<(String, &'static Row)> {
+    let path = path_in_response(operation, pointer)?;
+    let row = table::row(Topic::Response, operation, &path)?;
+    (row.class != Class::Undocumented).then_some((path, row))
+}
+
+/// Whether `pointer` leads to a member of a response that the API does not have.
+pub(crate) fn is_unknown_member(operation: &str, pointer: &str) -> bool {
+    documented_member(operation, pointer).is_none()
+}
+
 /// The ruling on a member of a response, which `pointer` leads to or into.
 pub fn ruling_of_member(operation: &str, pointer: &str, deviation: Deviation) -> Ruling {
-    let path = path_in_response(operation, pointer);
-    let Some(row) = path.and_then(|it| table::row(Topic::Response, operation, &it)) else {
-        return Ruling::Doubt(UNDOCUMENTED_MEMBER);
+    let Some((path, row)) = documented_member(operation, pointer) else {
+        return Ruling::UnknownMember;
     };
-    if row.class == Class::Unspecified {
-        return row.ruling();
+    if let Deviation::Missing { .. } = deviation
+        && let Some(reason) = reason_for_absence(operation, &path)
+    {
+        return Ruling::Doubt(reason);
     }
+    let rule = Ruling::Rule(row.clause);
     let doubt = match (deviation, row.presence) {
-        (Deviation::Value, _) if row.class == Class::Statistic => APPROXIMATE,
-        (Deviation::Value, _) | (_, Presence::Literal) => return row.ruling(),
+        (Deviation::Value, _) if row.class == Class::Statistic && is_number(operation, pointer) => {
+            APPROXIMATE
+        }
+        (Deviation::Value, _) if row.class == Class::Text => WORDING,
+        (Deviation::Value | Deviation::Type, _) | (_, Presence::Literal) => return rule,
         (Deviation::Missing { is_empty: true } | Deviation::Extra { is_empty: true }, _) => {
             EMPTY_AS_ABSENT
         }
@@ -82,9 +106,9 @@ pub fn ruling_of_member(operation: &str, pointer: &str, deviation: Deviation) ->
         // Only the response to a restore has such rows here, and its table is not ACTIVE yet.
         (_, Presence::Active) => NOT_YET_ACTIVE,
         (Deviation::Extra { .. }, Presence::Optional | Presence::Required) => MAY_BE_ADDED,
-        _ => return row.ruling(),
+        _ => return rule,
     };
-    Ruling::Doubt(doubt)
+    Ruling::Doubt(row.doubt.unwrap_or(doubt))
 }
 
 /// The ruling on a number that has the right value, and is written in another way.
@@ -110,16 +134,13 @@ pub fn ruling_of_outcomes(
     found: Outcome<'_>,
 ) -> Option<Ruling> {
     let survey = Survey::of(call.operation, call.request);
-    let applies = |doubt: &&Doubt| doubt.applies(call, &survey, expected, found);
-    match TABLE.doubts.iter().find(applies) {
-        // What is certainly invalid has to be rejected, whatever else the request has.
-        Some(_)
-            if is_wrongly_valid(expected, found)
-                && survey.fault(call.operation, call.request).is_some() => {}
-        Some(doubt) => return Some(Ruling::Doubt(doubt.reason)),
-        None => {}
+    // What is certainly invalid has to be rejected, whatever else the request has.
+    let is_certainly_wrong =
+        is_wrongly_valid(expected, found) && survey.fault(call.operation, call.request).is_some();
+    match doubt_about_request(call, &survey, expected, found) {
+        Some(reason) if !is_certainly_wrong => Some(Ruling::Doubt(reason)),
+        _ => ruling_of_rows(call, expected, found),
     }
-    ruling_of_rows(call, expected, found)
 }
 
 /// Like [`ruling_of_outcomes`], without the section `doubts`.
@@ -131,14 +152,16 @@ pub(super) fn ruling_of_rows(
     let operation = call.operation;
     let survey = Survey::of(operation, call.request);
     match expected {
-        Outcome::Accepted => ruling_of_rejection(call, &survey, found),
+        Outcome::Accepted => rule_of_rejection(call, &survey).map(Ruling::Rule),
         Outcome::Rejected(_) if found == Outcome::ServerError => {
-            ruling_of_error(operation, ErrorCode::InternalServerError.name())
+            ruling_of_error(operation, ErrorCode::InternalServerError.name(), found)
         }
         Outcome::Rejected(error) if is_wrongly_valid(expected, found) => {
-            ruling_of_invalid_member(call, &survey).or_else(|| ruling_of_error(operation, error))
+            rule_of_invalid_member(call, &survey)
+                .map(Ruling::Rule)
+                .or_else(|| ruling_of_error(operation, error, found))
         }
-        Outcome::Rejected(error) => ruling_of_error(operation, error),
+        Outcome::Rejected(error) => ruling_of_error(operation, error, found),
         Outcome::ServerError => None,
     }
 }
@@ -150,95 +173,68 @@ fn is_wrongly_valid(expected: Outcome<'_>, found: Outcome<'_>) -> bool {
         && (found == Outcome::Accepted || found == failed_condition)
 }
 
-fn ruling_of_error(operation: &str, error: &str) -> Option<Ruling> {
-    Some(table::row_of_error(operation, error)?.ruling())
+/// The ruling on an outcome in place of an error, for a request that has nothing unusual.
+pub fn ruling_of_error(operation: &str, error: &str, found: Outcome<'_>) -> Option<Ruling> {
+    let row = table::row_of_error(operation, error)?;
+    let doubt = row.doubt.filter(|_| found.is_among(&row.alternatives));
+    Some(doubt.map_or(Ruling::Rule(row.clause), Ruling::Doubt))
 }
 
-fn ruling_of_request(operation: &str, path: &str) -> Option<Ruling> {
-    Some(table::row(Topic::Request, operation, path)?.ruling())
+/// The rule of a member of a request, which a service must neither ignore nor reject.
+pub fn rule_of_request(operation: &str, path: &str) -> Option<&'static str> {
+    Some(table::row(Topic::Request, operation, path)?.clause)
 }
 
-fn ruling_of_options(operation: &str, survey: &Survey<'_>) -> Option<Ruling> {
-    Some(survey.rows_of_options(operation).pop()?.row.ruling())
+/// The rule of the request's most specific option.
+fn rule_of_options(operation: &str, survey: &Survey<'_>) -> Option<&'static str> {
+    Some(survey.rows_of_options(operation).pop()?.row.clause)
 }
 
-/// The ruling on the rejection of a valid request.
-fn ruling_of_rejection(call: Call<'_>, survey: &Survey<'_>, found: Outcome<'_>) -> Option<Ruling> {
-    let mut members = survey.members.iter();
-    let doubt = members.find_map(|it| ruling_of_request(call.operation, it)?.doubt());
-    if let Some(reason) = doubt.filter(|_| found != Outcome::ServerError) {
-        return Some(Ruling::Doubt(reason));
-    }
+/// The rule that the rejection of a valid request breaks.
+fn rule_of_rejection(call: Call<'_>, survey: &Survey<'_>) -> Option<&'static str> {
     let has_arn = call
         .request
         .text("TableName")
         .is_some_and(|it| it.starts_with("arn:"));
-    let rule = match ruling_of_options(call.operation, survey) {
-        Some(ruling) if call.is_minimal => ruling.rule(),
-        Some(_) => None,
+    match rule_of_options(call.operation, survey) {
+        Some(rule) => call.is_minimal.then_some(rule),
         None if !call.request.is_object() => None,
         None if has_arn => Some(ARN_AS_NAME),
         None => rule_of_operation(call.operation),
-    };
-    rule.map(Ruling::Rule)
+    }
 }
 
-/// The ruling on the member that makes a request invalid, where that can be told.
-fn ruling_of_invalid_member(call: Call<'_>, survey: &Survey<'_>) -> Option<Ruling> {
+/// The rule of the member that makes a request invalid, where that can be told.
+fn rule_of_invalid_member(call: Call<'_>, survey: &Survey<'_>) -> Option<&'static str> {
     match survey.fault(call.operation, call.request) {
-        Some(Fault::Named(name)) => {
-            return table::rule_named(Topic::Faults, name).map(Ruling::Rule);
-        }
-        Some(Fault::Member(path)) => return ruling_of_request(call.operation, &path),
+        Some(Fault::Named(name)) => return table::rule_named(Topic::Faults, name),
+        Some(Fault::Member(path)) => return rule_of_request(call.operation, &path),
         None => {}
     }
     // Only the rules of the requests about items say which values are invalid too.
     if !is_about_items(call.operation) {
         return None;
     }
-    match ruling_of_options(call.operation, survey) {
-        Some(ruling) => call.is_minimal.then_some(ruling),
+    match rule_of_options(call.operation, survey) {
+        Some(rule) => call.is_minimal.then_some(rule),
         None => {
             let keyed = KEYED_MEMBERS
                 .iter()
                 .find(|it| survey.members.contains(**it))?;
-            ruling_of_request(call.operation, keyed)
+            rule_of_request(call.operation, keyed)
         }
     }
 }
 
 impl Outcome<'_> {
-    fn is_among(self, words: &[&str]) -> bool {
+    /// Whether one of these words of the table stands for it.
+    pub(super) fn is_among(self, words: &[&str]) -> bool {
         let word = match self {
             Self::Accepted => "accepted",
             Self::Rejected(error) => error,
             Self::ServerError => return false,
         };
-        words.contains(&word) || words.contains(&"any")
-    }
-}
-
-impl Doubt {
-    fn applies(
-        &self,
-        call: Call<'_>,
-        survey: &Survey<'_>,
-        expected: Outcome<'_>,
-        found: Outcome<'_>,
-    ) -> bool {
-        let holds = |condition: &&str| match *condition {
-            "any" => true,
-            "null" => survey.irregularities.contains(&Irregularity::Null),
-            "empty" => survey.irregularities.contains(&Irregularity::Empty),
-            "unknown-member" => survey.irregularities.contains(&Irregularity::UnknownMember),
-            "other-type" => survey.irregularities.contains(&Irregularity::OtherType),
-            "missing-table" => call.has_missing_table,
-            "options" => !survey.options.is_empty(),
-            member => survey.members.contains(member),
-        };
-        (self.operations.contains(&call.operation) || self.operations.contains(&COMMON))
-            && expected.is_among(&self.model_outcomes)
-            && found.is_among(&self.service_outcomes)
-            && self.conditions.iter().all(holds)
+        let is_any_rejection = self != Self::Accepted && words.contains(&"rejected");
+        words.contains(&word) || words.contains(&"any") || is_any_rejection
     }
 }

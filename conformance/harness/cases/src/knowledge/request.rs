@@ -37,7 +37,10 @@ pub(super) enum Irregularity {
     /// An empty text, name, list or structure. The value of an attribute may be empty.
     Empty,
     UnknownMember,
+    /// A text, a number or a flag in place of another of these, which DynamoDB may convert. Or an unfit part of an attribute value.
     OtherType,
+    /// The whole body is no JSON object.
+    NoObject,
 }
 
 /// Why no service may accept a request, whatever its tables have.
@@ -73,6 +76,7 @@ impl<'r> Survey<'r> {
 
     fn visit(&mut self, value: &'r Value, shape: &Shape, path: &str) {
         let is_empty = match (&shape.kind, value) {
+            _ if path.is_empty() && !value.is_object() => return self.note(Irregularity::NoObject),
             (_, Value::Null) => return self.note(Irregularity::Null),
             (Kind::Structure(members), Value::Object(fields)) => {
                 self.structures.push((path.to_owned(), value));
@@ -102,7 +106,10 @@ impl<'r> Survey<'r> {
                 }
                 all.is_empty() || all.contains_key("")
             }
-            (Kind::String { .. }, Value::String(text)) => text.is_empty(),
+            // The API model allows some texts to be empty, such as the value of a tag.
+            (Kind::String { length, .. }, Value::String(text)) => {
+                text.is_empty() && length.min != Some(0)
+            }
             (Kind::Integer(_) | Kind::Long(_), Value::Number(number)) if number.is_i64() => false,
             (Kind::Double | Kind::Timestamp, Value::Number(_)) => false,
             (Kind::Boolean, Value::Bool(_)) => false,
@@ -110,6 +117,9 @@ impl<'r> Survey<'r> {
                 self.attribute_values.push(value);
                 return self.visit_attribute_value(value);
             }
+            // Nothing is converted to a list or a structure, or from one.
+            (Kind::Structure(_) | Kind::List { .. } | Kind::Map { .. }, _)
+            | (_, Value::Array(_) | Value::Object(_)) => false,
             _ => return self.note(Irregularity::OtherType),
         };
         if is_empty {

@@ -7,7 +7,6 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::Ruling;
 use super::api::joined;
 
 const TEXT: &str = include_str!("../../../../../corpus/api/fields.txt");
@@ -26,6 +25,7 @@ pub(crate) static TABLE: LazyLock<Table> =
 pub(crate) struct Table {
     pub sections: Vec<Section>,
     pub doubts: Vec<Doubt>,
+    pub changes: Vec<Change>,
     /// Each structure with those of its members that share the row of the member that holds it.
     #[cfg_attr(not(test), allow(dead_code, reason = "only completeness needs it"))]
     pub parts: Vec<(&'static str, &'static str)>,
@@ -45,6 +45,7 @@ pub(crate) enum Topic {
     Faults,
     Parts,
     Doubts,
+    Changes,
 }
 
 /// How the value of a field is compared.
@@ -67,7 +68,10 @@ pub(crate) enum Class {
     Near,
     Expiry,
     Write,
-    Unspecified,
+    Past,
+    Text,
+    Cursor,
+    Undocumented,
 }
 
 /// When a field has to be there, and when it must not.
@@ -75,6 +79,7 @@ pub(crate) enum Class {
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Presence {
     Optional,
+    Repeated,
     Required,
     Exact,
     Literal,
@@ -89,10 +94,12 @@ pub(crate) struct Row {
     pub path: &'static str,
     pub class: Class,
     pub presence: Presence,
-    /// Empty for an unspecified field.
+    /// For an undocumented member, the record that has it.
     pub clause: &'static str,
-    /// Why the field is unspecified; empty for any other.
-    pub reason: &'static str,
+    /// What else is allowed: for an error the outcomes in its place, and for a member the values that it may have where the model has none.
+    pub alternatives: Vec<&'static str>,
+    /// Why the row allows more than one outcome.
+    pub doubt: Option<&'static str>,
     /// The record that has the message of an error, if that never varies.
     pub message_record: Option<&'static str>,
 }
@@ -115,7 +122,7 @@ pub(crate) struct Root {
     pub path: &'static str,
 }
 
-/// A pair of outcomes that is excused for some requests. An outcome is `accepted`, the name of an error, or `any`.
+/// The outcomes that are allowed in place of the model's, for some requests. An outcome is `accepted`, `rejected`, the name of an error, or `any`.
 #[derive(Debug)]
 pub(crate) struct Doubt {
     pub operations: Vec<&'static str>,
@@ -126,29 +133,67 @@ pub(crate) struct Doubt {
     pub reason: &'static str,
 }
 
-impl Row {
-    pub fn ruling(&self) -> Ruling {
-        match self.class {
-            Class::Unspecified => Ruling::Doubt(self.reason),
-            _ => Ruling::Rule(self.clause),
+/// A member of a table's description that may show more than one state in the response to a change.
+#[derive(Debug)]
+pub(crate) struct Change {
+    pub root: Root,
+    pub member: &'static str,
+    /// Those that it may show besides the model's response.
+    pub states: Vec<State>,
+    pub reason: &'static str,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum State {
+    Before,
+    After,
+    Absent,
+}
+
+/// The words of a row, and the doubt that follows them after a `#`.
+struct Line {
+    words: Vec<&'static str>,
+    doubt: Option<&'static str>,
+}
+
+impl Line {
+    fn of(text: &'static str) -> Self {
+        let mut parts = text.splitn(2, " # ");
+        Self {
+            words: parts.next().unwrap_or(text).split_whitespace().collect(),
+            doubt: parts.next(),
         }
     }
+}
 
-    fn parse(topic: Topic, line: &'static str) -> Option<Self> {
-        let words = Vec::from_iter(line.split_whitespace());
+impl Row {
+    /// Its clause. An undocumented member has none.
+    pub fn rule(&self) -> Option<&'static str> {
+        (self.class != Class::Undocumented).then_some(self.clause)
+    }
+
+    fn parse(topic: Topic, line: &Line) -> Option<Self> {
+        let (words, alternatives) = match &*line.words {
+            [words @ .., "or", others] if line.doubt.is_some() => {
+                (words, others.split('|').collect())
+            }
+            words => (words, Vec::new()),
+        };
         let mut row = Self {
             path: words.first()?,
             class: Class::Equal,
             presence: Presence::Optional,
             clause: "",
-            reason: "",
+            alternatives,
+            doubt: line.doubt,
             message_record: None,
         };
         let is_of_response = matches!(topic, Topic::Recovery | Topic::Response);
         match *words {
-            [_, "unspecified", _, _, ..] => {
-                row.class = Class::Unspecified;
-                row.reason = after_words(line, 2)?;
+            [_, "undocumented", record] if is_of_response => {
+                row.class = Class::Undocumented;
+                row.clause = record;
             }
             [_, class, presence, clause] if is_of_response => {
                 row.class = named(class)?;
@@ -193,6 +238,7 @@ impl Section {
             "faults" => Topic::Faults,
             "parts" => Topic::Parts,
             "doubts" => Topic::Doubts,
+            "changes" => Topic::Changes,
             _ => return None,
         };
         let root = |word: &'static str| {
@@ -209,14 +255,30 @@ impl Section {
 }
 
 impl Doubt {
-    fn parse(section: &Section, line: &'static str) -> Option<Self> {
-        let mut words = line.split_whitespace();
+    fn parse(section: &Section, line: &Line) -> Option<Self> {
+        let [of_model, of_service, conditions] = *line.words else {
+            return None;
+        };
         Some(Self {
             operations: section.roots.iter().map(|it| it.name).collect(),
-            model_outcomes: words.next()?.split('|').collect(),
-            service_outcomes: words.next()?.split('|').collect(),
-            conditions: words.next()?.split('+').collect(),
-            reason: after_words(line, 3)?,
+            model_outcomes: of_model.split('|').collect(),
+            service_outcomes: of_service.split('|').collect(),
+            conditions: conditions.split('+').collect(),
+            reason: line.doubt?,
+        })
+    }
+}
+
+impl Change {
+    fn parse(section: &Section, line: &Line) -> Option<Self> {
+        let (&[root], &[member, states]) = (&*section.roots, &*line.words) else {
+            return None;
+        };
+        Some(Self {
+            root,
+            member,
+            states: states.split('|').map(named).collect::<Option<_>>()?,
+            reason: line.doubt?,
         })
     }
 }
@@ -240,14 +302,16 @@ impl Table {
             return Some(());
         }
         let section = self.sections.last_mut()?;
+        let line = Line::of(line);
         match section.topic {
-            Topic::Doubts => self.doubts.push(Doubt::parse(section, line)?),
+            Topic::Doubts => self.doubts.push(Doubt::parse(section, &line)?),
+            Topic::Changes => self.changes.push(Change::parse(section, &line)?),
             Topic::Parts => {
-                let mut words = line.split_whitespace();
-                let structure = words.next()?;
-                self.parts.extend(words.map(|member| (structure, member)));
+                let (structure, members) = line.words.split_first()?;
+                self.parts
+                    .extend(members.iter().map(|member| (*structure, *member)));
             }
-            topic => section.rows.push(Row::parse(topic, line)?),
+            topic => section.rows.push(Row::parse(topic, &line)?),
         }
         Some(())
     }
@@ -256,15 +320,6 @@ impl Table {
 /// The variant with this name.
 fn named<T: DeserializeOwned>(name: &str) -> Option<T> {
     T::deserialize(Value::from(name)).ok()
-}
-
-/// The rest of a line after its first words.
-fn after_words(line: &str, count: usize) -> Option<&str> {
-    let mut rest = line;
-    for _ in 0..count {
-        rest = rest.split_once(' ')?.1.trim_start();
-    }
-    Some(rest)
 }
 
 /// The rest of `path`, if it is `outer` or lies inside it.
@@ -323,5 +378,5 @@ pub(super) fn row_of_error(operation: &str, name: &str) -> Option<&'static Row> 
 /// The rule of a row in a section without roots.
 pub(super) fn rule_named(topic: Topic, name: &str) -> Option<&'static str> {
     let section = TABLE.sections.iter().find(|it| it.topic == topic)?;
-    section.row(name)?.ruling().rule()
+    Some(section.row(name)?.clause)
 }

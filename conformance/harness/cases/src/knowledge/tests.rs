@@ -9,12 +9,22 @@ use lookback_protocol::shape;
 use serde_json::{Value, json};
 
 use super::api::members;
-use super::table::{COMMON, Class, TABLE, below, rows_of};
+use super::table::{COMMON, Class, Row, TABLE, Topic, below, rows_of};
 use super::*;
 use crate::corpus::Strength;
 
+mod changes;
 mod citation;
 mod differences;
+mod weight;
+
+fn row_of(subject: &Subject) -> Option<&'static Row> {
+    match subject {
+        Subject::Request { operation, path } => table::row(Topic::Request, operation, path),
+        Subject::Response { operation, path } => table::row(Topic::Response, operation, path),
+        Subject::Error { operation, name } => table::row_of_error(operation, name),
+    }
+}
 
 /// The fields that serde derives for a structure.
 fn names_of<T: serde::de::DeserializeOwned>() -> Vec<&'static str> {
@@ -109,8 +119,8 @@ fn every_member_and_error_of_the_api_model_has_a_row() {
             missing.push(operation.clone());
         }
     }
-    let without_ruling = subjects().into_iter().filter(|it| ruling(it).is_none());
-    missing.extend(without_ruling.map(|it| it.to_string()));
+    let without_row = subjects().into_iter().filter(|it| row_of(it).is_none());
+    missing.extend(without_row.map(|it| it.to_string()));
     assert_eq!(missing, [""; 0], "add these to corpus/api/fields.txt");
 }
 
@@ -169,6 +179,18 @@ fn every_row_is_about_something_in_each_place_of_its_section() {
     }
 }
 
+#[test]
+fn every_member_that_may_change_is_one_of_its_response() {
+    let subjects = subjects();
+    for change in &TABLE.changes {
+        let subject = Subject::Response {
+            operation: change.root.name.to_owned(),
+            path: api::joined(change.root.path, change.member),
+        };
+        assert!(subjects.contains(&subject), "{subject}");
+    }
+}
+
 /// A rule says nothing about a member that it does not mention.
 #[test]
 fn every_rule_has_evidence_and_names_its_member_or_error() {
@@ -177,7 +199,7 @@ fn every_rule_has_evidence_and_names_its_member_or_error() {
         for row in section
             .rows
             .iter()
-            .filter(|it| it.class != Class::Unspecified)
+            .filter(|it| it.class != Class::Undocumented)
         {
             let clause = &corpus.clauses[row.clause];
             let is_guess = matches!(clause.strength, Strength::Inferred | Strength::Ambiguous);

@@ -268,9 +268,55 @@ async fn wrong_items_count_as_weak_evidence_only_where_the_sources_disagree() {
         ),
         (1, 1, 1)
     );
-    let ambiguous_clause_report =
-        default_report(&run(&[DROP_ALL_ITEMS], "consistency/two-instants-are-monotone").await);
-    assert_eq!(ambiguous_clause_report.cases[0].standing, Standing::Weak);
+    let later_item: Defect = |_, body| {
+        if let Some(Value::Array(items)) = body.get_mut("Items") {
+            items.push(json!({ "pk": { "S": "later" } }));
+        }
+    };
+    for (defect, standing) in [
+        (later_item, Standing::Weak),
+        (DROP_ALL_ITEMS, Standing::Unexpected),
+    ] {
+        let report = default_report(&run(&[defect], "consistency/two-instants-are-monotone").await);
+        assert_eq!(report.cases[0].standing, standing);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_backup_or_table_fails_a_case_on_a_single_source() {
+    let unlisted: Defect = |_, body| {
+        if let Some(Value::Array(entries)) = body.get_mut("BackupSummaries") {
+            entries.pop();
+        }
+    };
+    let no_backup: Defect = |operation, body| {
+        if operation == "RestoreTableFromBackup" {
+            *body = json!({ "__type": "x#BackupNotFoundException" });
+        }
+    };
+    let no_table: Defect = |operation, body| {
+        if operation == "Scan" {
+            *body = json!({ "__type": "x#ResourceNotFoundException" });
+        }
+    };
+    for (defect, id) in [
+        (unlisted, "backup-delete/removes-exactly-the-given-arn"),
+        (unlisted, "survival/incarnations-share-a-listing"),
+        (no_backup, "survival/restored-table-is-new"),
+        (no_table, "consistency/two-instants-are-monotone"),
+    ] {
+        let report = default_report(&run(&[defect], id).await);
+        assert_eq!((report.exit_status(), report.figures.fail), (1, 1), "{id}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_that_the_api_lacks_is_a_weak_failure() {
+    let extra_member: Defect = |_, body| body["Engine"] = json!("ours");
+    let runs = run(&[extra_member], "item/return-values-of-writes").await;
+    let report = default_report(&runs);
+    assert_eq!((report.exit_status(), report.figures.fail), (0, 0));
+    assert!(report.figures.fail_weak > 0);
 }
 
 #[tokio::test(start_paused = true)]

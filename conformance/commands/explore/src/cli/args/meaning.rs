@@ -122,11 +122,11 @@ impl ExploreArgs {
         self.against == MODEL && !self.has_baseline()
     }
 
-    /// Which differences of item programs fail the run.
-    pub(in crate::cli) fn item_gate(&self, expectations: &Expectations) -> settings::Gate {
+    /// Which differences fail the run.
+    pub(in crate::cli) fn gate(&self, expectations: &Expectations) -> settings::Gate {
         settings::Gate {
-            // If set, a difference passes where `corpus/api/fields.txt` gives a reason why a service may differ from the model.
             needs_evidence: self.is_compared_with_model_only() && !self.strict,
+            has_expectations: self.expectations.is_some(),
             ..expectations.gate(self.tier)
         }
     }

@@ -262,7 +262,7 @@ impl<'a> Comparison<'a> {
     /// Sends a step to both services, and takes note of a server error or a lost connection that a retry has got past.
     async fn call(&mut self, current: IndexedStep<'_>) -> Responses {
         let IndexedStep { index, step } = current;
-        let Responses { expected, found } = self.services.call(step).await;
+        let Responses { expected, found } = Box::pin(self.services.call_within_doubts(step)).await;
         let of_reference = self.services.reference.take_setback(step);
         let of_target = self.services.target.take_setback(step);
         if self.steady_failure == Some(index) {

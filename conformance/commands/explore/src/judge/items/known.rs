@@ -251,7 +251,7 @@ impl Matchers {
     ///
     /// - the index of the first classification that matches;
     /// - the index after the last classification, if the difference is expected or not severe enough (see [`Self::with_gate`]);
-    /// - 1,000,000, if the run fails only on evidence, and `corpus/api/fields.txt` gives a *doubt*: a reason why the service may differ;
+    /// - 1,000,000, if the difference lacks the evidence to fail the run;
     /// - `None`, which means that the difference fails the run.
     ///
     /// Stored reports have these numbers, which is why the result is no enum.
@@ -263,7 +263,7 @@ impl Matchers {
         if !gate.fails(cause.tier(), &cause.to_string()) {
             return Some(patterns.len());
         }
-        let is_excused = gate.needs_evidence && cause.doubt(request).is_some();
+        let is_excused = !gate.counts(cause.weight(request));
         is_excused.then_some(WITHOUT_EVIDENCE)
     }
 }

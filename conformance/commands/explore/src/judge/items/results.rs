@@ -288,10 +288,9 @@ impl CauseReport {
         self.examples.len() as u64
     }
 
-    /// Whether the target is known to be wrong in the first example. It is not if `corpus/api/fields.txt` has a *doubt* about this
-    /// difference, which is a reason why a correct service may differ from the model.
+    /// Whether firm evidence says that the target is wrong in the first example.
     pub(crate) fn has_evidence(&self) -> bool {
-        self.cause.doubt(self.first_request()).is_none()
+        self.cause.weight(self.first_request()).is_firm()
     }
 
     /// Whether this difference fails the run.

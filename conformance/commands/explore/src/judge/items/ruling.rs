@@ -1,8 +1,8 @@
 //! Looks up what is known about a difference between the service's and the model's responses to a request of an item program.
 //!
-//! The answer is a [`Ruling`], usually from a row of `corpus/api/fields.txt`. It is either a *rule* that the service breaks, or a *doubt*:
-//! a reason why the service may differ from the model. A rule is the id of a *clause* (a stated rule of DynamoDB) or of a *record* (a
-//! recorded response of AWS). By default, a difference fails the run unless it has a doubt, even if it has no ruling at all.
+//! The answer is a [`Ruling`], usually from a row of `corpus/api/fields.txt`. It is either a *rule* that the service breaks, or a *doubt*
+//! that allows its outcome. A rule is the id of a *clause* (a stated rule of DynamoDB) or of a *record* (a recorded response of AWS). The
+//! [`Weight`] of the ruling says whether the difference fails the run. One without a ruling does.
 //!
 //! This file translates a [`Cause`], the class of a difference, into the terms of [`lookback_cases::knowledge`]. Reports store a cause as
 //! text, so the code has to inspect that text. For two bodies that differ, `at` is the place, such as `/Item/../S`, where `..` stands for
@@ -11,7 +11,7 @@
 
 use lookback_cases::finding::Tier;
 use lookback_cases::json::{Json as _, anywhere};
-use lookback_cases::knowledge::{self, Call, Deviation, Outcome, Ruling};
+use lookback_cases::knowledge::{self, Call, Deviation, Outcome, Ruling, Weight};
 use lookback_traffic::program::{FIRST_TABLE, SECOND_TABLE};
 use serde_json::Value;
 
@@ -20,9 +20,8 @@ use super::normalise::INDEX_ORDER;
 use super::places::OMITTED_SEGMENTS;
 use crate::run::pages::NO_LAST_PAGE;
 
-/// The doubt for a service that sends `{}` where the model sends no body, or the reverse.
-const EMPTY_BODY: &str =
-    "Only one record shows that a response without members has no body (WIRE-014).";
+/// The rule by which a response without members has no body, and not `{}`.
+const EMPTY_BODY: &str = "WIRE-014";
 
 /// The members of a cancellation reason besides its item.
 const MEMBERS_OF_REASON: [&str; 2] = ["Code", "Message"];
@@ -37,9 +36,14 @@ const PLACEHOLDERS: [(&str, &str); 4] = [
 ];
 
 impl Cause {
-    /// Why the service may differ in this way from the model, given its `request`.
+    /// How much a difference of this class counts against the service, given its `request`.
+    pub(crate) fn weight(&self, request: &str) -> Weight {
+        self.ruling(request).map_or(Weight::Firm, Ruling::weight)
+    }
+
+    /// Why the difference is not [firm](Weight::Firm).
     pub(crate) fn doubt(&self, request: &str) -> Option<&'static str> {
-        self.ruling(request)?.doubt()
+        self.ruling(request)?.excuse()
     }
 
     /// The id of the clause or record that the service breaks, if the difference alone says which.
@@ -100,9 +104,13 @@ impl Cause {
         if is_whole_body {
             return self
                 .are_both_bodies_empty()
-                .then_some(Ruling::Doubt(EMPTY_BODY));
+                .then_some(Ruling::Rule(EMPTY_BODY));
         }
-        let (pointer, deviation) = self.differing_member();
+        let (pointer, mut deviation) = self.differing_member();
+        let is_number_or_absent = ["a number", "nothing", "null"].contains(&self.found.as_str());
+        if !is_number_or_absent && knowledge::is_number(&self.operation, &pointer) {
+            deviation = Deviation::Type;
+        }
         Some(knowledge::ruling_of_member(
             &self.operation,
             &pointer,
@@ -275,7 +283,19 @@ mod tests {
                 DOUBT,
             ),
             ("GetItem", "", ["an object", "null"], NO_RULE),
-            ("TagResource", "", ["null", "{}"], DOUBT),
+            ("TagResource", "", ["null", "{}"], "WIRE-014"),
+            (
+                "GetItem",
+                "/ConsumedCapacity/ReadCapacityUnits",
+                ["nothing", "a number"],
+                DOUBT,
+            ),
+            (
+                "GetItem",
+                "/ConsumedCapacity/ReadCapacityUnits",
+                ["nothing", "a text"],
+                "API-003",
+            ),
         ] {
             assert_eq!(
                 ruled(operation, Kind::Body, at, sides, "{}"),

@@ -37,6 +37,7 @@ impl Execution {
         findings.retain(|finding| !self.is_dismissed(finding));
         for finding in &mut findings {
             self.complete_detail(finding);
+            finding.weigh();
         }
         findings
     }

@@ -12,7 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lookback_cases::case::fault::Fault;
+use lookback_cases::corpus::Strength;
 use lookback_cases::finding::{self, RecoveryPath, Tier};
+use lookback_cases::knowledge::{self, Weight};
 use lookback_cases::program::Program;
 use lookback_cases::story;
 use lookback_cases::verdict::trail::NotCompared;
@@ -51,8 +53,14 @@ pub struct Finding {
     pub detail: String,
     /// How often it occurred.
     pub count: u64,
-    /// Whether it fails the run: it is at least as severe as `--tier`, and is not expected.
+    /// Whether it fails the run: it is at least as severe as `--tier`, is not expected, and has the evidence.
     pub is_new: bool,
+    /// How much it counts against the service.
+    #[serde(default, skip_serializing_if = "Weight::is_firm")]
+    pub(crate) weight: Weight,
+    /// Whether it passes only for want of evidence.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_excused: bool,
     /// The whole program that showed it.
     #[serde(skip)]
     pub(crate) whole: Option<Drawn>,
@@ -178,6 +186,31 @@ impl Finding {
         std::iter::once(&self.cause).chain(&self.other_causes)
     }
 
+    /// Sets its weight, by its clause and by what the runner has observed. Wrong or unrecoverable data stays firm.
+    pub(super) fn weigh(&mut self) {
+        let Some(observed) = self.observed().filter(|_| self.tier != Tier::Data) else {
+            return;
+        };
+        let clause = knowledge::clause(&self.clause);
+        let strength = clause.map_or(Strength::Documented, |it| it.strength);
+        self.weight = Weight::of(&[observed], &self.clause, strength);
+    }
+
+    /// Whether it has a cause that is severe enough and not expected.
+    fn is_unexpected(&self, gate: &Gate) -> bool {
+        self.causes().any(|it| gate.fails(self.tier, it))
+    }
+
+    pub(crate) fn fails(&self, gate: &Gate) -> bool {
+        self.is_unexpected(gate) && gate.counts(self.weight)
+    }
+
+    /// Notes whether it fails the run, or is excused.
+    pub(crate) fn classify(&mut self, gate: &Gate) {
+        self.is_new = self.fails(gate);
+        self.is_excused = self.is_unexpected(gate) && !self.is_new;
+    }
+
     /// Whether both are reported as one finding: they have the same cause, apart from a related fault, or concern the same wrong field.
     fn is_same_as(&self, other: &Self) -> bool {
         // A new finding must not be reported under an expected cause.
@@ -219,13 +252,20 @@ impl Finding {
         let count = self.count + 1;
         let is_new = self.is_new || other.is_new;
         let mut causes: BTreeSet<String> = self.causes().chain(other.causes()).cloned().collect();
-        if other.is_simpler_than(self) {
+        // The example has to be one with the evidence that fails the run.
+        let is_better = match (self.weight.is_firm(), other.weight.is_firm()) {
+            (false, true) => true,
+            (true, false) => false,
+            _ => other.is_simpler_than(self),
+        };
+        if is_better {
             *self = other;
         }
         causes.remove(&self.cause);
         self.other_causes = causes;
         self.count = count;
         self.is_new = is_new;
+        self.is_excused &= !is_new;
     }
 
     fn rank(&self) -> Rank {
@@ -247,6 +287,8 @@ impl Finding {
             detail,
             count: 1,
             is_new: true,
+            weight: Weight::Firm,
+            is_excused: false,
             whole: None,
             step: None,
             is_of_live_table: false,
@@ -384,7 +426,7 @@ impl Summary {
 
     /// Adds a finding, or merges it into the one with the same cause, keeping the simpler example.
     pub(crate) fn add(&mut self, mut finding: Finding, gate: &Gate) {
-        finding.is_new = gate.fails(finding.tier, &finding.cause);
+        finding.classify(gate);
         match self.findings.iter_mut().find(|it| it.is_same_as(&finding)) {
             Some(existing) => existing.merge(finding),
             None => self.findings.push(finding),

@@ -45,7 +45,7 @@ impl Explorer {
                 None | Some(Explanation::Sometimes)
             )
         };
-        findings.retain(|it| gate.fails(it.tier, &it.cause) && is_open(&it.cause));
+        findings.retain(|it| it.fails(gate) && is_open(&it.cause));
         // Keep the first finding of each cause.
         findings.retain(|it| seen_causes.insert(it.cause.clone()));
         let spread: Vec<Finding> = findings.extract_if(.., |it| it.has_spread).collect();

@@ -45,6 +45,28 @@ fn a_member_of_a_response_has_the_ruling_of_its_row() {
         ("PutItem", "/Attributes", empty, DOUBT),
         ("PutItem", "/Item/pk/S", Deviation::Value, "API-002"),
         ("PutItem", "/Invented", extra, DOUBT),
+        ("Scan", "/ConsumedCapacity/ReadCapacityUnits", extra, DOUBT),
+        (
+            "Scan",
+            "/ConsumedCapacity/ReadCapacityUnits",
+            Deviation::Type,
+            "API-003",
+        ),
+        ("DescribeTable", "/Table/Replicas", extra, "API-031"),
+        ("ListTagsOfResource", "/NextToken", extra, "API-019"),
+        ("DeleteTable", "/TableDescription/KeySchema", missing, DOUBT),
+        (
+            "UpdateTable",
+            "/TableDescription/GlobalSecondaryIndexes",
+            missing,
+            "API-014",
+        ),
+        (
+            "DescribeTable",
+            "/Table/ProvisionedThroughput/LastDecreaseDateTime",
+            missing,
+            "API-015",
+        ),
         ("PutItem", "/ConsumedCapacity", extra, "API-003"),
         (
             "PutItem",
@@ -171,8 +193,9 @@ fn a_replaced_error_breaks_the_rule_of_the_expected_one() {
         ("DeleteItem", FAILED_CONDITION, Accepted, "ITEM-014"),
         ("Scan", not_found, INVALID, "ERRORS-001"),
         ("Scan", not_found, limited, "ERRORS-001"),
-        ("UpdateTable", not_found, limited, DOUBT),
-        ("Scan", malformed, INVALID, DOUBT),
+        ("UpdateTable", not_found, limited, "ERRORS-001"),
+        ("UpdateTable", Accepted, limited, "TABLE-009"),
+        ("Scan", malformed, INVALID, "WIRE-002"),
         ("Scan", malformed, ServerError, "WIRE-008"),
     ] {
         assert_eq!(
@@ -181,6 +204,50 @@ fn a_replaced_error_breaks_the_rule_of_the_expected_one() {
             "{operation} {found:?}"
         );
     }
+}
+
+#[test]
+fn a_doubt_allows_only_its_own_outcomes() {
+    let not_found = Rejected("ResourceNotFoundException");
+    let malformed = Rejected("SerializationException");
+    let mismatch = Rejected("IdempotentParameterMismatchException");
+    let key = json!({ "pk": { "S": "a" } });
+    let from_key =
+        |total: u8| json!({ "Segment": 0, "TotalSegments": total, "ExclusiveStartKey": key });
+    let counted = json!({ "IndexName": "by-name", "ProjectionExpression": "a", "Select": "COUNT" });
+    for (request, expected, found, rule) in [
+        (json!({ "Limit": null }), Accepted, not_found, "ITEM-022"),
+        (json!({ "Limit": "1" }), malformed, Accepted, DOUBT),
+        (json!({ "Limit": [1] }), malformed, Accepted, "WIRE-002"),
+        (json!({ "Limit": 1 }), not_found, INVALID, "ERRORS-001"),
+        (json!({ "Select": "COUNT" }), not_found, INVALID, DOUBT),
+        (from_key(2), Accepted, INVALID, DOUBT),
+        (from_key(1), Accepted, INVALID, "ITEM-021"),
+        (counted, INVALID, Accepted, "API-010"),
+    ] {
+        let shown = request.to_string();
+        assert_eq!(ruled("Scan", request, expected, found), rule, "{shown}");
+    }
+    let transaction = "TransactWriteItems";
+    let cancelled = Rejected("TransactionCanceledException");
+    assert_eq!(
+        ruled(transaction, json!({}), mismatch, cancelled),
+        "ITEM-019"
+    );
+    assert!(is_allowed(
+        Proviso::InvalidAction,
+        transaction,
+        mismatch,
+        INVALID
+    ));
+    let limited = Rejected("LimitExceededException");
+    assert!(is_allowed(
+        Proviso::AtFirst,
+        "TagResource",
+        Accepted,
+        limited
+    ));
+    assert!(!is_allowed(Proviso::AtFirst, "PutItem", Accepted, limited));
 }
 
 #[test]

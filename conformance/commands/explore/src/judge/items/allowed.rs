@@ -1,0 +1,133 @@
+//! Finds out whether a response that differs is among the outcomes that a doubt allows, where that takes further calls.
+//!
+//! | the doubt | the further calls |
+//! | --- | --- |
+//! | a change is refused for a while, and then accepted | it is sent again, and the last response is compared |
+//! | UpdateTable shows a setting before or after the change | the reference service describes the table before and after |
+//! | an invalid action is rejected before a reused token | the reference service gets the transaction without its token |
+//!
+//! The doubts that a request and its two responses settle by themselves are left to `ruling`.
+
+use std::time::Duration;
+
+use lookback_cases::json::Json;
+use lookback_cases::knowledge::{self, Proviso, States};
+use lookback_client::wait::grace::Awaited;
+use lookback_protocol::wire::Operation;
+use lookback_traffic::program::{Body, ProgramStep, Reading};
+use serde_json::{Value, json};
+
+use super::difference::body;
+use super::lag::{Lockstep, Responses};
+use crate::run::patience::Patience;
+use crate::run::side::{Outcome, operation_of};
+
+/// The longest that an earlier change was seen to keep another waiting is 82 s (record 20.14).
+const REFUSAL_MAX: Duration = Duration::from_secs(120);
+
+impl Lockstep<'_> {
+    /// Sends a step to both services. Of the outcomes that are allowed, the one that is nearest to the target's is expected.
+    pub async fn call_within_doubts(self, step: &ProgramStep) -> Responses {
+        let is_update = operation_of(step) == Some(Operation::UpdateTable);
+        let before = &match is_update {
+            true => self.description_by_reference(step).await,
+            false => Value::Null,
+        };
+        let mut responses = self.call(step).await;
+        self.repeat_while_refused(step, &mut responses).await;
+        if is_update && responses.expected.is_ok() && responses.found.is_ok() {
+            let after = &self.description_by_reference(step).await;
+            expect_nearest_state(step, &mut responses, States { before, after });
+        }
+        if is_allowed(Proviso::InvalidAction, step, &responses) {
+            self.expect_invalid_action(step, &mut responses).await;
+        }
+        responses
+    }
+
+    /// The table that a step names. Null if there is none.
+    async fn description_by_reference(self, step: &ProgramStep) -> Value {
+        let input = json!({ "TableName": input_of(step).at("TableName") });
+        let describe = plain_step(Operation::DescribeTable.name(), input);
+        let mut response = body(&self.reference.call(&describe).await);
+        response.unset("Table").unwrap_or_default()
+    }
+
+    async fn repeat_while_refused(self, step: &ProgramStep, responses: &mut Responses) {
+        if !is_allowed(Proviso::AtFirst, step, responses) {
+            return;
+        }
+        let repeated = ProgramStep {
+            gap_s: 0,
+            ..step.clone()
+        };
+        let awaited = Awaited::Response(step.operation.clone());
+        let mut patience = Patience::new(self.target, awaited, REFUSAL_MAX);
+        while let Some(pause) = patience.pause().await {
+            self.reference.keep_up(pause).await;
+            responses.found = self.target.call(&repeated).await;
+            if !is_allowed(Proviso::AtFirst, step, responses) {
+                return patience.succeed();
+            }
+        }
+    }
+
+    /// Expects the rejection that the transaction gets without its token, if that is for an invalid action.
+    async fn expect_invalid_action(self, step: &ProgramStep, responses: &mut Responses) {
+        let mut input = input_of(step);
+        input.unset("ClientRequestToken");
+        let without_token = plain_step(&step.operation, input);
+        let outcome = self.reference.call(&without_token).await;
+        if is_invalid(&outcome) {
+            responses.expected = outcome;
+        } else if outcome.is_ok() {
+            // The two services have to go on with the same items.
+            self.target.call(&without_token).await;
+        }
+    }
+}
+
+/// Whether the two outcomes differ in a way that a doubt allows, if its proviso holds.
+fn is_allowed(proviso: Proviso, step: &ProgramStep, responses: &Responses) -> bool {
+    let Some(error) = responses.found.error() else {
+        return false;
+    };
+    let expected = match responses.expected.error() {
+        Some(name) => knowledge::Outcome::Rejected(name),
+        None => knowledge::Outcome::Accepted,
+    };
+    let found = knowledge::Outcome::Rejected(error);
+    expected != found && knowledge::is_allowed(proviso, &step.operation, expected, found)
+}
+
+fn expect_nearest_state(step: &ProgramStep, responses: &mut Responses, states: States<'_>) {
+    if let Outcome::Answer(answer) = &mut responses.expected
+        && let Some(expected) = &mut answer.json
+    {
+        let shown = body(&responses.found);
+        knowledge::expect_nearest_state(&step.operation, expected, &shown, states);
+        // The comparison takes responses with equal bytes to be equal.
+        answer.raw.body = expected.to_string().into_bytes();
+    }
+}
+
+/// Whether a transaction was rejected for more than a failed condition.
+fn is_invalid(outcome: &Outcome) -> bool {
+    let response = body(outcome);
+    let reasons = response.list("CancellationReasons");
+    let has_invalid_action = reasons.iter().any(|it| it.is("Code", "ValidationError"));
+    outcome.error().is_some() && (reasons.is_empty() || has_invalid_action)
+}
+
+fn input_of(step: &ProgramStep) -> Value {
+    step.text().parse().unwrap_or_default()
+}
+
+fn plain_step(operation: &str, input: Value) -> ProgramStep {
+    ProgramStep {
+        gap_s: 0,
+        operation: operation.to_owned(),
+        body: Body::Json(input),
+        reading: Reading::Whole,
+    }
+}

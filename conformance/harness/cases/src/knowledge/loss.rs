@@ -1,0 +1,149 @@
+//! Tells whether a failure shows that a table, a backup or an item is gone.
+//!
+//! A case may rest on a single source, but that these last is documented. So a loss breaks a rule of its own, whatever its case is about.
+
+use lookback_protocol::error::ErrorCode;
+use lookback_protocol::wire::Operation;
+use serde_json::Value;
+
+use super::api::is_about_items;
+use crate::finding::{Finding, Got, Kind, Mismatch, StepKind, Wanted};
+
+const LASTING_WRITES: &str = "ITEM-024";
+const LASTING_BACKUPS: &str = "LIFECYCLE-010";
+const LASTING_SYSTEM_BACKUPS: &str = "SYSTEM-BACKUP-005";
+
+/// The operations that find a backup by its ARN.
+const USES_OF_BACKUP: [Operation; 3] = [
+    Operation::DescribeBackup,
+    Operation::DeleteBackup,
+    Operation::RestoreTableFromBackup,
+];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Missing {
+    Table,
+    Backup,
+    /// A backup is missing from a listing.
+    Entry,
+    Item,
+}
+
+/// The clauses, by the start of their ids, that are themselves about whether something exists or is shown. Its absence is then what
+/// their sources are weak about, and no loss.
+const CLAUSES_ABOUT_EXISTENCE: [(&str, Missing); 8] = [
+    // A failed import may leave no table.
+    ("IMPORT-", Missing::Table),
+    // A table that is still being restored.
+    ("RESTORE-009", Missing::Table),
+    // What another region shows.
+    ("RESTORE-033", Missing::Table),
+    ("RESTORE-033", Missing::Backup),
+    ("VALIDATION-011", Missing::Table),
+    // Filters and cursors.
+    ("LIST-BACKUPS-", Missing::Entry),
+    // Recovery is switched while its table is being deleted.
+    ("SYSTEM-BACKUP-010", Missing::Entry),
+    // The record of a write that changes nothing.
+    ("EXPORT-INCR-018", Missing::Item),
+];
+
+/// The rule that some `findings` break by showing a loss. `clause` is the one that their expectations rest on.
+pub(crate) fn rule_of_loss(findings: &[&Finding], clause: &str) -> Option<&'static str> {
+    findings.iter().find_map(|finding| {
+        let missing = what_is_missing(finding, findings)?;
+        let mut exceptions = CLAUSES_ABOUT_EXISTENCE.iter();
+        let may_not_exist = exceptions.any(|(id, it)| clause.starts_with(id) && *it == missing);
+        // The service has done what it was asked to, as when it deletes a SYSTEM backup instead of refusing.
+        let mut earlier = findings
+            .iter()
+            .filter(|it| it.step.index < finding.step.index);
+        let was_requested = earlier.any(|it| it.is_wrong_acceptance());
+        let is_one_of_several_outcomes = !finding.variants.is_empty();
+        if may_not_exist || was_requested || is_one_of_several_outcomes {
+            return None;
+        }
+        Some(match (missing, finding.recovery_path()) {
+            (Missing::Item, Some(path)) => path.guarantee_clause(),
+            (Missing::Item | Missing::Table, _) => LASTING_WRITES,
+            _ if clause.starts_with("SYSTEM-BACKUP-") => LASTING_SYSTEM_BACKUPS,
+            _ => LASTING_BACKUPS,
+        })
+    })
+}
+
+fn what_is_missing(finding: &Finding, all: &[&Finding]) -> Option<Missing> {
+    // Which indexes a copy has is for the case's own evidence to say.
+    let names_index = finding
+        .request
+        .iter()
+        .any(|it| it.contains("\"IndexName\""));
+    if names_index || finding.step.kind == (StepKind::Items { reads_index: true }) {
+        return None;
+    }
+    let operation = finding.operation();
+    let error = finding.got.reply().and_then(|it| it.error.as_deref());
+    let has_error = |code: ErrorCode| error == Some(code.name());
+    if has_error(ErrorCode::ResourceNotFoundException) && expects_table(finding) {
+        return Some(Missing::Table);
+    }
+    let uses_backup = USES_OF_BACKUP.iter().any(|it| it.name() == operation);
+    if has_error(ErrorCode::BackupNotFoundException) && uses_backup {
+        return finding.is_wrong_rejection().then_some(Missing::Backup);
+    }
+    if operation == Operation::ListBackups.name() {
+        return is_list_too_short(finding, all).then_some(Missing::Entry);
+    }
+    lacks_items(finding, all).then_some(Missing::Item)
+}
+
+/// Whether the step of a finding needs its table to exist.
+fn expects_table(finding: &Finding) -> bool {
+    let operation = finding.operation();
+    match finding.step.kind {
+        StepKind::Items { .. } => true,
+        StepKind::Table => finding.wanted == Wanted::Status("ACTIVE".to_owned()),
+        _ => {
+            let uses_table =
+                is_about_items(operation) || operation == Operation::DescribeTable.name();
+            uses_table && finding.is_wrong_rejection()
+        }
+    }
+}
+
+fn lacks_items(finding: &Finding, all: &[&Finding]) -> bool {
+    match &finding.kind {
+        Kind::Generated { mismatch, .. } => *mismatch == Mismatch::Missing,
+        Kind::Listed { counts, .. } => counts.is_some_and(|it| it.missing > 0),
+        _ if finding.operation() == Operation::GetItem.name() => {
+            finding.pointer() == Some("/Item") && finding.got == Got::Nothing
+        }
+        _ => finding.operation() == Operation::Scan.name() && is_list_too_short(finding, all),
+    }
+}
+
+/// Whether the list of a response has fewer elements than its pattern. One with a wrong element has not.
+fn is_list_too_short(finding: &Finding, all: &[&Finding]) -> bool {
+    // A step that follows pages compares the list itself.
+    let is_of_list = matches!(finding.pointer(), Some("" | "/BackupSummaries" | "/Items"));
+    let (Got::Value(list), true) = (&finding.got, is_of_list) else {
+        return false;
+    };
+    let whole = list.value();
+    let length = list
+        .length
+        .or(whole.as_ref().and_then(Value::as_array).map(Vec::len));
+    match &finding.wanted {
+        Wanted::Elements(count, _) => length.is_some_and(|it| it < *count),
+        Wanted::Operator(name, count) if name == "$length" => {
+            length == Some(0) && count.json != "0"
+        }
+        Wanted::Element(_) => {
+            let of_step = || all.iter().filter(|it| it.step == finding.step);
+            let missing = of_step().filter(|it| matches!(it.wanted, Wanted::Element(_)));
+            let extra = of_step().filter(|it| it.wanted == Wanted::NoFurtherElement);
+            missing.count() > extra.count()
+        }
+        _ => false,
+    }
+}
