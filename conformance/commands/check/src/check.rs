@@ -9,10 +9,10 @@ mod selection;
 mod smoke;
 
 pub(crate) use catalogue::{Catalogue, PathQuestion, Sparing};
-pub(crate) use expectation_file::{ExpectationFile, ExpectationFileError};
+pub(crate) use expectation_file::ExpectationFile;
 pub(crate) use parallel::judge_on_two_servers;
 pub use promises::{Promise, Sampled};
-pub use selection::{Selection, SelectionError};
+pub use selection::Selection;
 pub(crate) use selection::{
     add_case_file, add_case_file_as, case_file_id, filter_matches, find_case,
 };

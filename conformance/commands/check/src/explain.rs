@@ -25,7 +25,7 @@ use lookback_cases::program::{Action, flattened};
 use lookback_cases::run::{generated_objects, relies_on_transient_status};
 use serde_json::{Map, Value};
 
-use crate::check::{SelectionError, add_case_file, case_file_id, find_case};
+use crate::check::{add_case_file, case_file_id, find_case};
 pub use shell::quote;
 use shell::variable;
 use steps::ShellScript;
@@ -64,7 +64,7 @@ pub(crate) fn script_by_name(
     case_files: &[PathBuf],
     endpoint: Option<&str>,
     is_verbose: bool,
-) -> Result<String, SelectionError> {
+) -> Result<String, lookback_command::CommandError> {
     let (mut id, path) = (id_or_file.to_owned(), Path::new(id_or_file));
     let mut file = case_files
         .iter()

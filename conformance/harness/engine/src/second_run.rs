@@ -198,14 +198,14 @@ impl Engine {
         program: &Program,
         first: &CaseResult,
     ) -> Result<CaseResult, TargetLost> {
+        if first.failure.is_some() {
+            return self.run_extra(program).await;
+        }
         let Ok(lease) = self.pool.lease().await else {
             return Ok(not_run(program));
         };
-        let (options, recorded) = match first.failure {
-            Some(_) => (self.options_without_resume(), Recorded::Never),
-            None => (self.options.clone(), Recorded::Always),
-        };
-        self.run_on(&lease, program, self.new_number(), &options, recorded)
+        let number = self.new_number();
+        self.run_on(&lease, program, number, &self.options, Recorded::Always)
             .await
     }
 

@@ -281,7 +281,7 @@ impl Comparison {
             },
             kind: entry.standing.label().to_owned(),
             message: entry.title.clone(),
-            details: entry.details(None),
+            details: entry.details(),
             took_s: 0.0,
         });
         let passed = (self.exit_status() == 0).then(|| Test {
@@ -304,7 +304,7 @@ impl Comparison {
         }
         for entry in self.failing().into_iter().take(actions::ANNOTATIONS_MAX) {
             let title = format!("{}: {}", entry.standing.label(), entry.heading());
-            print_verbatim(&actions::annotation(&title, &entry.details(None)));
+            print_verbatim(&actions::annotation(&title, &entry.details()));
         }
         actions::append_job_summary(&self.summary(command))
     }

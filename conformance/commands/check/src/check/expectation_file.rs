@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use lookback_cases::case::Case;
-use lookback_cases::corpus::{CorpusError, Source};
+use lookback_cases::corpus::Source;
 use lookback_cases::expectations::Expectations;
 use lookback_cases::run::CaseResult;
 use lookback_command::{CommandError, ensure_updatable, update};
@@ -14,30 +14,7 @@ use lookback_gate::files;
 
 /// How much of the list of cases that do not exist a warning shows, in characters.
 const UNKNOWN_CHARS_MAX: usize = 200;
-
-/// Why the expectations cannot be used.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum ExpectationFileError {
-    /// An update was requested without a file or a target name.
-    #[error("--update-expectations has nothing to write to; give a file by --expectations FILE")]
-    NoDestination,
-    /// The file does not exist.
-    #[error("{}", files::missing(.0))]
-    Missing(String),
-    /// The corpus lacks this expectation file. The list names the targets for which it has one.
-    #[error("there is no {0} (known emulators: {names}); for your own service, give a file by --expectations FILE", names = .1.join(", "))]
-    UnknownTarget(String, Vec<String>),
-    /// The file is compiled into the program.
-    #[error("{0} is built in and cannot be rewritten; give a file by --expectations FILE")]
-    BuiltIn(String),
-    /// The file cannot be written.
-    #[error(transparent)]
-    Unwritable(CommandError),
-    /// The file is unreadable or malformed.
-    #[error(transparent)]
-    Invalid(#[from] CorpusError),
-}
+const GIVE_FILE: &str = "give a file by --expectations FILE";
 
 /// The expectations of a run, and where they are stored.
 #[derive(Debug, Default)]
@@ -61,8 +38,8 @@ impl ExpectationFile {
         file: Option<&Path>,
         target: Option<&str>,
         for_update: bool,
-    ) -> Result<Self, ExpectationFileError> {
-        let (path, display_path, known) = match (file, target) {
+    ) -> Result<Self, CommandError> {
+        let (path, display_path, mut known) = match (file, target) {
             (Some(path), _) => (
                 Some(path.to_owned()),
                 path.display().to_string(),
@@ -74,39 +51,38 @@ impl ExpectationFile {
                     Source::Folder(root) => Some(root.join(&relative)),
                     Source::BuiltIn => None,
                 };
-                (
-                    path,
-                    source.display(&relative),
-                    Expectations::load(source, name)?,
-                )
+                let known = Expectations::load(source, name)?;
+                (path, source.display(&relative), known)
             }
-            (None, None) if for_update => return Err(ExpectationFileError::NoDestination),
+            (None, None) if for_update => {
+                return Err(CommandError(format!(
+                    "--update-expectations has nothing to write to; {GIVE_FILE}"
+                )));
+            }
             (None, None) => return Ok(Self::default()),
         };
-        if !for_update {
-            return match (&known, file) {
-                (Some(_), _) => Ok(Self {
-                    known,
-                    display_path,
-                    destination: None,
-                    measured_with: None,
-                }),
-                (None, Some(_)) => Err(ExpectationFileError::Missing(display_path)),
-                (None, None) => Err(ExpectationFileError::UnknownTarget(
-                    display_path,
-                    Expectations::names(source)?,
-                )),
+        if for_update {
+            let Some(path) = &path else {
+                return Err(CommandError(format!(
+                    "{display_path} is built in and cannot be rewritten; {GIVE_FILE}"
+                )));
             };
+            ensure_updatable(path)?;
+            known.get_or_insert_with(|| Expectations::empty(path, target));
         }
-        let Some(path) = path else {
-            return Err(ExpectationFileError::BuiltIn(display_path));
-        };
-        ensure_updatable(&path).map_err(ExpectationFileError::Unwritable)?;
-        let known = known.unwrap_or_else(|| Expectations::empty(&path, target));
+        if known.is_none() && file.is_some() {
+            return Err(CommandError(files::missing(&display_path)));
+        }
+        if known.is_none() {
+            let names = Expectations::names(source)?.join(", ");
+            return Err(CommandError(format!(
+                "there is no {display_path} (known emulators: {names}); for your own service, {GIVE_FILE}"
+            )));
+        }
         Ok(Self {
-            known: Some(known),
+            known,
             display_path,
-            destination: Some(path),
+            destination: path.filter(|_| for_update),
             measured_with: None,
         })
     }
@@ -191,7 +167,7 @@ impl ExpectationFile {
 mod tests {
     use super::*;
 
-    fn open_file(path: &Path, for_update: bool) -> Result<ExpectationFile, ExpectationFileError> {
+    fn open_file(path: &Path, for_update: bool) -> Result<ExpectationFile, CommandError> {
         ExpectationFile::open(&Source::BuiltIn, Some(path), None, for_update)
     }
 

@@ -6,55 +6,13 @@ use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::{Corpus, CorpusError};
 use lookback_cases::expectations::OWN;
 use lookback_cases::finding::Tier;
+use lookback_command::CommandError;
 use wildmatch::WildMatch;
 
 use super::{Promise, SmokeProfile};
 use crate::report::levels::Level;
 
-/// Why the requested cases cannot be run.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum SelectionError {
-    /// No case has this id.
-    #[error("there is no case {id}{} (`lookback cases` lists them)", suggestion(.id, .nearest.as_deref()))]
-    UnknownCase {
-        /// The requested id.
-        id: String,
-        /// The most similar id that exists.
-        nearest: Option<String>,
-    },
-    /// No id matches this pattern, whatever the other criteria are.
-    #[error("--filter {0}: no case matches; `lookback cases` lists them")]
-    UnknownFilter(String),
-    /// The criteria exclude every case.
-    #[error("no case matches; `lookback cases` lists them")]
-    Empty,
-    /// The other criteria exclude every case of the smoke profile.
-    #[error("no case of the smoke profile matches; give --profile quick or --profile full")]
-    NotInSmoke,
-    /// `--tier data` was given, but no selected case compares items.
-    #[error(
-        "no selected case compares items, which --tier data requires; `lookback cases` lists the cases"
-    )]
-    NoData,
-    /// A case file cannot be read.
-    #[error("--case-file {0}: {1}")]
-    Unreadable(PathBuf, std::io::Error),
-    /// A case file is invalid.
-    #[error(transparent)]
-    Invalid(CorpusError),
-}
-
-fn suggestion(id: &str, nearest: Option<&str>) -> String {
-    match nearest {
-        Some(id) => format!("; did you mean {id}?"),
-        // Reports also print the ids of clauses.
-        None if id == id.to_uppercase() => {
-            format!("; for the cases of a clause, use --explain {id}")
-        }
-        None => String::new(),
-    }
-}
+const NO_MATCH: &str = "no case matches; `lookback cases` lists them";
 
 /// The criteria that a case must meet to be run. The default selects every case.
 #[derive(Clone, Debug, Default)]
@@ -84,20 +42,25 @@ impl Selection {
     ///
     /// # Errors
     /// An id or a filter is unknown, or no case is left.
-    pub fn apply<'a>(&self, cases: &'a [Case]) -> Result<Vec<&'a Case>, SelectionError> {
+    pub fn apply<'a>(&self, cases: &'a [Case]) -> Result<Vec<&'a Case>, CommandError> {
         for id in &self.ids {
             find_case(cases, id)?;
         }
         if let Some(filter) = self.unused_filters(&Vec::from_iter(cases)).next() {
-            return Err(SelectionError::UnknownFilter(filter.clone()));
+            return Err(CommandError(format!("--filter {filter}: {NO_MATCH}")));
         }
         let selected: Vec<&Case> = cases.iter().filter(|case| self.includes(case)).collect();
-        match (selected.is_empty(), self.tier) {
-            (false, _) => Ok(selected),
-            (true, _) if self.smoke.is_some() => Err(SelectionError::NotInSmoke),
-            (true, Tier::Data) => Err(SelectionError::NoData),
-            (true, _) => Err(SelectionError::Empty),
+        if !selected.is_empty() {
+            return Ok(selected);
         }
+        let why = if self.smoke.is_some() {
+            "no case of the smoke profile matches; give --profile quick or --profile full"
+        } else if self.tier == Tier::Data {
+            "no selected case compares items, which --tier data requires; `lookback cases` lists the cases"
+        } else {
+            NO_MATCH
+        };
+        Err(CommandError(why.to_owned()))
     }
 
     /// Whether a case meets the criteria.
@@ -127,13 +90,12 @@ impl Selection {
         &self,
         cases: &mut Vec<&Case>,
         has_time_for: impl Fn(&Case) -> bool,
-    ) -> Result<(), SelectionError> {
+    ) -> Result<(), CommandError> {
         cases.retain(|case| !self.ids.is_empty() || has_time_for(case));
         if cases.is_empty() {
-            Err(SelectionError::Empty)
-        } else {
-            Ok(())
+            return Err(CommandError(NO_MATCH.to_owned()));
         }
+        Ok(())
     }
 
     /// The filters that match none of these cases.
@@ -153,7 +115,7 @@ impl Selection {
 ///
 /// # Errors
 /// The file is unreadable or invalid.
-pub fn add_case_file(corpus: &mut Corpus, path: &Path) -> Result<Vec<String>, SelectionError> {
+pub fn add_case_file(corpus: &mut Corpus, path: &Path) -> Result<Vec<String>, CommandError> {
     add_case_file_as(corpus, path, &case_file_id(path))
 }
 
@@ -162,11 +124,11 @@ pub fn add_case_file_as(
     corpus: &mut Corpus,
     path: &Path,
     id: &str,
-) -> Result<Vec<String>, SelectionError> {
+) -> Result<Vec<String>, CommandError> {
     let text = lookback_command::read(path)
-        .map_err(|error| SelectionError::Unreadable(path.to_owned(), error))?;
+        .map_err(|error| CommandError(format!("--case-file {}: {error}", path.display())))?;
     let cases = load::parse_all(id, &path.display().to_string(), &text)
-        .map_err(|error| SelectionError::Invalid(CorpusError::Cases(vec![*error])))?;
+        .map_err(|error| CorpusError::Cases(vec![*error]))?;
     let ids = cases.iter().map(|case| case.id.clone()).collect();
     corpus.cases.extend(cases);
     Ok(ids)
@@ -185,19 +147,26 @@ pub fn case_file_id(path: &Path) -> String {
 ///
 /// # Errors
 /// The id is unknown.
-pub fn find_case<'a>(cases: &'a [Case], id: &str) -> Result<&'a Case, SelectionError> {
-    cases.iter().find(|case| case.id == id).ok_or_else(|| {
-        // Prefer cases of the same group, because typos are more likely in the name than in the group.
-        let nearest = cases.iter().min_by_key(|case| {
-            let is_other_group = id.split('/').next() != Some(case.capability());
-            (is_other_group, strsim::levenshtein(&case.id, id))
-        });
-        let is_near = |it: &&Case| id.contains('/') || it.id.contains(id);
-        SelectionError::UnknownCase {
-            id: id.to_owned(),
-            nearest: nearest.filter(is_near).map(|case| case.id.clone()),
+pub fn find_case<'a>(cases: &'a [Case], id: &str) -> Result<&'a Case, CommandError> {
+    if let Some(case) = cases.iter().find(|case| case.id == id) {
+        return Ok(case);
+    }
+    // Prefer cases of the same group, because typos are more likely in the name than in the group.
+    let nearest = cases.iter().min_by_key(|case| {
+        let is_other_group = id.split('/').next() != Some(case.capability());
+        (is_other_group, strsim::levenshtein(&case.id, id))
+    });
+    let suggestion = match nearest {
+        Some(case) if id.contains('/') || case.id.contains(id) => {
+            format!("; did you mean {}?", case.id)
         }
-    })
+        // Reports also print the ids of clauses.
+        _ if id == id.to_uppercase() => format!("; for the cases of a clause, use --explain {id}"),
+        _ => String::new(),
+    };
+    Err(CommandError(format!(
+        "there is no case {id}{suggestion} (`lookback cases` lists them)"
+    )))
 }
 
 /// A filter with `*` or `?` must match the whole id; any other filter matches a substring.

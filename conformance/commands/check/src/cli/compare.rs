@@ -52,16 +52,9 @@ pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
     ));
     if let Some(path) = &args.html {
         let (_, corpus) = load_corpus(args.corpus.as_deref())?;
-        lookback_command::write(
-            path,
-            &page::render(
-                &newer,
-                &corpus,
-                Some(&older),
-                &outcome,
-                page::PageGate::None,
-            ),
-        )?;
+        let gate = page::PageGate::None;
+        let html = page::render(&newer, &corpus, Some(&older), &outcome, gate);
+        lookback_command::write(path, &html)?;
         print(&format!("wrote {}\n", path.display()));
     }
     Ok(outcome.status)

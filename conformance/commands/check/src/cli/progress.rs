@@ -1,10 +1,11 @@
 //! The progress of a run of cases.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use indicatif::ProgressDrawTarget;
-use lookback_cases::run::{CaseResult, Options, Verdict};
+use lookback_cases::run::{CaseResult, Options, Shared, Verdict};
 use lookback_command::Bar;
 use lookback_engine::RerunPolicy;
 use tokio::task::JoinHandle;
@@ -18,7 +19,7 @@ const REJECTIONS_MIN: usize = 5;
 pub struct Progress {
     bar: Bar,
     failed: usize,
-    options: Options,
+    shared: Arc<Shared>,
     /// Says which results deserve a hint. Without it, none does.
     reruns: Option<RerunPolicy>,
     /// The missing capabilities for which a hint has been printed.
@@ -28,10 +29,10 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Starts the display for a run of `cases` cases, which it calls `unit`. Without that, it shows nothing.
-    pub fn of(unit: Option<&'static str>, cases: usize, options: &Options) -> Self {
-        let bar = Bar::new(cases as u64, unit.unwrap_or_default(), "0 fail");
-        if unit.is_none() {
+    /// Starts the display for a run of `cases` cases.
+    pub fn of(is_shown: bool, cases: usize, options: &Options) -> Self {
+        let bar = Bar::new(cases as u64, "cases", "0 fail");
+        if !is_shown {
             bar.finish();
             bar.progress_bar
                 .set_draw_target(ProgressDrawTarget::hidden());
@@ -60,7 +61,7 @@ impl Progress {
             bar,
             long_steps,
             failed: 0,
-            options: options.clone(),
+            shared: options.shared.clone(),
             reruns: None,
             suggested: BTreeSet::new(),
         }
@@ -85,7 +86,7 @@ impl Progress {
             return;
         }
         // The hint is printed early, because on a real clock each case may wait a minute for the missing capability.
-        for (name, suggestion) in self.options.shared.lacks().suggestions(REJECTIONS_MIN) {
+        for (name, suggestion) in self.shared.lacks().suggestions(REJECTIONS_MIN) {
             if self.suggested.insert(name) {
                 self.bar.progress_bar.suspend(|| {
                     lookback_command::print_diagnostic(&format!("hint: so far {suggestion}"))

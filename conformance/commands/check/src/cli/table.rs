@@ -10,6 +10,8 @@ use crate::report::paths::Row;
 use crate::report::table::{Column, MARKS, markdown, replace_section, totals};
 use crate::report::{paths, promises};
 
+const NO_MARKS: &str = "has no place for a table; put <!-- table:begin --> and <!-- table:end --> on lines of their own";
+
 /// Tabulates the given reports or, without any, the known results of every service in the corpus. The tables are printed,
 /// or with `--into` replace the marked sections of a file.
 ///
@@ -68,8 +70,6 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
                 .and_then(|it| replace_section(current, marks, &it))
                 .or(updated);
         }
-        updated.ok_or_else(|| {
-        to_error("has no place for a table; put <!-- table:begin --> and <!-- table:end --> on lines of their own".to_owned())
-    })
+        updated.ok_or_else(|| to_error(NO_MARKS.to_owned()))
     })
 }

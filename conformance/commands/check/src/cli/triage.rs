@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use lookback_cases::expectations::{Expectations, Expected, Standing};
+use lookback_cases::finding::Findings;
 use lookback_cases::run::Verdict;
 use lookback_command::{CommandError, columns, print};
 
@@ -41,7 +42,7 @@ pub struct TriageArgs {
 /// A file cannot be read or written.
 pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
     let file = ReportFile::read(&args.report)?;
-    let (is_complete, report) = (file.is_complete, file.report);
+    let report = &file.report;
     // Without `--target`, a report is named after its kind of connection, which is no name for the file.
     let is_named = |case: &CaseReport| case.repeat.contains(" --target ");
     let name = Some(report.target.name.as_str()).filter(|_| report.cases.iter().any(is_named));
@@ -50,19 +51,11 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
         found.map(|it| it.unwrap_or_else(|| Expectations::empty(&args.expectations, name)))
     };
     let expectations = read_expectations()?;
-    // Failure details are compared and saved only if the report is known to have all of them (`is_complete`).
-    let unexpected: Vec<&CaseReport> = report
-        .cases
-        .iter()
-        .filter(|case| {
-            case.standing == Standing::Unexpected
-                && !expectations.expects(
-                    &case.id,
-                    case.verdict,
-                    case.failure.as_ref().filter(|_| is_complete),
-                )
-        })
-        .collect();
+    let mut unexpected = Vec::from_iter(&report.cases);
+    unexpected.retain(|case| {
+        let is_listed = expectations.expects(&case.id, case.verdict, whole_failure(&file, case));
+        case.standing == Standing::Unexpected && !is_listed
+    });
     let mut answers = std::io::stdin().lock().lines();
     let mut unresolved = unexpected.len();
     let mut groups = causes::for_triage(&unexpected);
@@ -78,17 +71,7 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
         for other_case in cases.iter().skip(1) {
             print(&format!("  also      {}\n", other_case.id));
         }
-        let (pronoun, split_hint) = match cases.len() {
-            1 => ("it".to_owned(), ""),
-            count => (format!("all {count}"), " s splits the group,"),
-        };
-        let action = match case.verdict {
-            Verdict::Pass => format!("y takes {pronoun} off the known verdicts"),
-            _ => format!("A reason lists {pronoun} as known"),
-        };
-        print(&format!(
-            "{action}, Enter leaves {pronoun},{split_hint} q stops: "
-        ));
+        print(&prompt(case.verdict, cases.len()));
         let Some(answer) = answers.next().transpose().ok().flatten() else {
             break;
         };
@@ -113,11 +96,7 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
                             verdict: case.verdict,
                             reason: reason.to_owned(),
                         };
-                        expectations.expect(
-                            &case.id,
-                            expected,
-                            case.failure.as_ref().filter(|_| is_complete),
-                        );
+                        expectations.expect(&case.id, expected, whole_failure(&file, case));
                     }
                     Ok(expectations.text())
                 })?;
@@ -131,4 +110,22 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
         args.expectations.display()
     ));
     Ok(u8::from(unresolved > 0))
+}
+
+/// Asks what to do with a group of `case_count` cases.
+fn prompt(verdict: Verdict, case_count: usize) -> String {
+    let (pronoun, split_hint) = match case_count {
+        1 => ("it".to_owned(), ""),
+        count => (format!("all {count}"), " s splits the group,"),
+    };
+    let action = match verdict {
+        Verdict::Pass => format!("y takes {pronoun} off the known verdicts"),
+        _ => format!("A reason lists {pronoun} as known"),
+    };
+    format!("{action}, Enter leaves {pronoun},{split_hint} q stops: ")
+}
+
+/// The findings of a case, unless its report is so old that it may not have all of them.
+fn whole_failure<'c>(file: &ReportFile, case: &'c CaseReport) -> Option<&'c Findings> {
+    case.failure.as_ref().filter(|_| file.is_complete)
 }

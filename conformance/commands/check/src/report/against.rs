@@ -17,8 +17,8 @@ use lookback_gate::baseline::{ChangedRow, Comparison, Entry, Standing};
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
 
-use super::paths::Row;
-use super::{Judged, Outcome};
+use super::paths::{LIVE_TABLE, Row};
+use super::{Outcome, Report};
 
 pub type CaseSuspects<'a> = Suspects<'a, Examined>;
 pub type CaseSighting<'a> = Sighting<'a, Examined>;
@@ -31,41 +31,35 @@ struct Sources<'a> {
     suspects: &'a CaseSuspects<'a>,
     corpus: &'a Corpus,
     /// That of the change.
-    report: &'a Judged,
-    of_baseline: &'a Judged,
+    report: &'a Report,
+    of_baseline: &'a Report,
 }
 
 impl Sources<'_> {
     /// Names the cases of an entry, and gives it the command that repeats the first.
     fn listed(&self, mut entry: Entry, ids: Vec<String>) -> Entry {
-        let first = self
-            .report
-            .cases
-            .iter()
-            .find(|it| Some(&it.id) == ids.first());
         let others = ids.get(1..).unwrap_or_default();
         let count = match entry.standing {
             Standing::Worse | Standing::Accepted => others.len(),
             _ => others.len().min(NAMED_CASES_MAX),
         };
         let mut named = Vec::from_iter(others.iter().take(count).cloned());
-        named.extend(
-            (count < others.len())
-                .then(|| format!("and {}", counted(others.len() - count, "more case"))),
-        );
-        let facts = [
-            first.map(|it| ("case", format!("{}: {}", it.id, it.title))),
-            (!named.is_empty()).then(|| ("also in", named.join(", "))),
-        ];
-        let facts = facts.into_iter().flatten();
-        entry
-            .facts
-            .splice(..0, facts.map(|(label, text)| (label.to_owned(), text)));
-        entry.repeat = entry.repeat.or(first.map(|it| it.repeat.clone()));
-        Entry {
-            cases: ids,
-            ..entry
+        if let more @ 1.. = others.len() - count {
+            named.push(format!("and {}", counted(more, "more case")));
         }
+        if !named.is_empty() {
+            entry
+                .facts
+                .insert(0, ("also in".to_owned(), named.join(", ")));
+        }
+        let mut cases = self.report.cases.iter();
+        if let Some(first) = cases.find(|it| Some(&it.id) == ids.first()) {
+            let case = format!("{}: {}", first.id, first.title);
+            entry.facts.insert(0, ("case".to_owned(), case));
+            entry.repeat.get_or_insert_with(|| first.repeat.clone());
+        }
+        entry.cases = ids;
+        entry
     }
 }
 
@@ -74,12 +68,12 @@ impl Sources<'_> {
 pub fn conclude(
     suspects: &CaseSuspects<'_>,
     corpus: &Corpus,
-    [of_baseline, report]: [Judged; 2],
+    [of_baseline, mut report]: [Report; 2],
     command: &str,
     incidents: Incidents,
     comparison: &mut Comparison,
-    evidence: impl FnOnce(&Judged) -> Evidence,
-) -> (Judged, Outcome) {
+    evidence: impl FnOnce(&Report) -> Evidence,
+) -> (Report, Outcome) {
     let sources = Sources {
         suspects,
         corpus,
@@ -103,28 +97,15 @@ pub fn conclude(
     }
     comparison.changed_rows = changed_rows(corpus, [&of_baseline, &report]);
     // The row of the live table counts the rejections of recovery cases only, so it could call a table right that has got worse.
-    let mut worse = suspects
-        .sightings()
-        .into_iter()
-        .filter(|it| it.standing == Standing::Worse);
-    if worse.any(|it| {
-        it.difference
-            .defects
-            .iter()
-            .any(|it| it.finding.is_wrong_rejection())
-    }) {
-        comparison
-            .changed_rows
-            .retain(|it| it.path != super::paths::LIVE_TABLE);
+    if suspects.sightings().iter().any(is_new_rejection) {
+        comparison.changed_rows.retain(|it| it.path != LIVE_TABLE);
     }
-    let report = report.edited(|view| {
-        for case in &mut view.cases {
-            if suspects.rules.accepted.contains(&case.id) {
-                case.expected = Some("--accept".to_owned());
-            }
-            case.standing = *standings.get(&case.id).unwrap_or(&CaseStanding::Expected);
+    for case in &mut report.cases {
+        if suspects.rules.accepted.contains(&case.id) {
+            case.expected = Some("--accept".to_owned());
         }
-    });
+        case.standing = *standings.get(&case.id).unwrap_or(&CaseStanding::Expected);
+    }
     let mut evidence = evidence(&report);
     evidence.add_incidents(incidents);
     *comparison = std::mem::take(comparison).resting_on(evidence);
@@ -133,9 +114,14 @@ pub fn conclude(
     (report, outcome)
 }
 
-fn changed_rows(corpus: &Corpus, reports: [&Judged; 2]) -> Vec<ChangedRow> {
+fn is_new_rejection(sighting: &CaseSighting<'_>) -> bool {
+    let mut defects = sighting.difference.defects.iter();
+    sighting.standing == Standing::Worse && defects.any(|it| it.finding.is_wrong_rejection())
+}
+
+fn changed_rows(corpus: &Corpus, reports: [&Report; 2]) -> Vec<ChangedRow> {
     let [before, now] = reports.map(|it| Row::of_judged(corpus, it));
-    let cells = before.cells().iter().zip(now.cells());
+    let cells = before.cells.iter().zip(&now.cells);
     let rows = cells
         .filter(|(before, now)| now.differs_from(before))
         .map(|(before, now)| ChangedRow {

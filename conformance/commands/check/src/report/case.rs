@@ -75,6 +75,10 @@ impl CaseReport {
         self.id.split('/').next().unwrap_or_default()
     }
 
+    pub(crate) fn is_judged(&self) -> bool {
+        matches!(self.verdict, Verdict::Pass | Verdict::Fail)
+    }
+
     /// Whether a failure rests on weak evidence. A user's own case needs none.
     pub(super) fn is_weak(&self) -> bool {
         self.strength.is_weak() && !self.id.starts_with(OWN)
@@ -163,14 +167,9 @@ impl CaseReport {
     }
 }
 
-fn counts_in_words(
-    CountsAtPlace {
-        before,
-        is_rounded,
-        now,
-    }: CountsAtPlace,
-) -> String {
-    let bound = if is_rounded { "at most " } else { "" };
+fn counts_in_words(counts: CountsAtPlace) -> String {
+    let (before, now) = (counts.before, counts.now);
+    let bound = if counts.is_rounded { "at most " } else { "" };
     let others = if before == now {
         ", but other ones"
     } else {

@@ -57,13 +57,14 @@ impl Cause {
 }
 
 /// Groups the failing cases by their most severe difference. The groups are in the order in which to fix them.
-/// Groups the failing cases by their most severe difference. The groups are in the order in which to fix them.
 pub fn of(cases: &[CaseReport]) -> Vec<Cause> {
     group_by(cases, CaseReport::findings)
 }
 
 /// A lower rank is more important: first by severity, then items from a backup, export or import before those of a live table.
-fn rank(finding: &Finding) -> Option<(Tier, bool)> {
+type Rank = (Tier, bool);
+
+fn rank(finding: &Finding) -> Option<Rank> {
     Some((finding.tier()?, finding.recovery_path().is_none()))
 }
 
@@ -127,7 +128,11 @@ pub(super) fn group_by<'a>(
                 .all(|(_, other_title)| title.ends_with(other_title)),
         );
     }
-    let mut groups: Vec<_> = groups.into_iter().collect();
+    in_fix_order(groups.into_iter().collect())
+}
+
+/// Sorts causes, each of which comes with its [`rank`] and its title.
+fn in_fix_order(mut groups: Vec<((Rank, String), Cause)>) -> Vec<Cause> {
     groups.sort_by_key(|((rank, _), it)| {
         (
             it.is_weak,

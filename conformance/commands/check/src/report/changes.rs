@@ -5,22 +5,20 @@
 
 use std::collections::BTreeMap;
 
-use lookback_command::counted;
-
-use super::outcome::{FAILED, NOT_JUDGED};
 use lookback_cases::expectations::KnownDifferences;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::Verdict;
 use lookback_cases::verdict::reason::ReasonKind;
+use lookback_command::counted;
+use lookback_gate::evidence::Evidence;
+use lookback_gate::outcome::{FAILED, NOT_JUDGED};
 
 use super::{CaseReport, Figures, Outcome, Report};
 
 /// A case whose verdict changed, that still fails but has a new data difference, or that only one run has.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CaseChange {
-    /// The id of the case.
     pub id: String,
-    /// The title of the case.
     pub title: String,
     /// The verdict in the earlier run; `None` if that run did not include the case.
     pub from: Option<Verdict>,
@@ -106,20 +104,12 @@ fn has_new_data_difference(before: &CaseReport, now: &CaseReport) -> bool {
         })
 }
 
-/// The cases that both runs have, as they were and as they are.
-fn common_cases<'a>(before: &'a Report, now: &'a Report) -> Vec<(&'a CaseReport, &'a CaseReport)> {
-    let earlier: BTreeMap<_, _> = before.cases.iter().map(|case| (&case.id, case)).collect();
-    now.cases
-        .iter()
-        .filter_map(|case| Some((*earlier.get(&case.id)?, case)))
-        .collect()
-}
-
 /// The verdict counts of both runs over the cases that they have in common.
 pub(super) fn common_figures(before: &Report, now: &Report) -> (Figures, Figures) {
-    let (before, now): (Vec<_>, Vec<_>) = common_cases(before, now).into_iter().unzip();
-    let figures = |cases: Vec<&CaseReport>| Figures::of(cases);
-    (figures(before), figures(now))
+    let earlier = BTreeMap::from_iter(before.cases.iter().map(|it| (&it.id, it)));
+    let common = now.cases.iter().filter(|it| earlier.contains_key(&it.id));
+    let as_before = common.clone().filter_map(|it| earlier.get(&it.id).copied());
+    (Figures::of(as_before), Figures::of(common))
 }
 
 /// Whether a case has neither passed nor failed.
@@ -143,40 +133,36 @@ pub fn outcome_between(before: &Report, now: &Report) -> Outcome {
         .count();
     let newly_wrong = changes.iter().filter(|change| change.is_worse(now)).count() - regressions;
     let (_, common) = common_figures(before, now);
-    let none_attempted = if regressions + now_unjudged == 0 {
-        "nothing was compared: no common case passed or failed in the later run"
-    } else {
-        "no common case passed or failed in the later run"
-    };
-    let mut evidence = lookback_gate::evidence::Evidence::default();
+    let mut evidence = Evidence::default();
     evidence.add_judged("the two reports", true);
     let success = format!(
         "nothing is worse in {}",
         counted(common.cases, "common case")
     );
-    Outcome::decided(evidence, &success)
-        .and_if(
-            regressions > 0,
-            FAILED,
-            &format!("{} got worse", counted(regressions, "case")),
-        )
-        .and_if(
-            newly_wrong > 0,
-            FAILED,
-            &format!(
-                "wrong data in {} without a verdict before",
-                counted(newly_wrong, "case")
-            ),
-        )
-        .and_if(
-            now_unjudged > 0,
-            NOT_JUDGED,
-            &format!(
-                "no verdict for {} that passed before",
-                counted(now_unjudged, "case")
-            ),
-        )
-        .and_if(common.attempted == 0, NOT_JUDGED, none_attempted)
+    let mut outcome = Outcome::decided(evidence, &success);
+    let cases = |count| counted(count, "case");
+    if regressions > 0 {
+        outcome = outcome.and(FAILED, &format!("{} got worse", cases(regressions)));
+    }
+    if newly_wrong > 0 {
+        let text = format!(
+            "wrong data in {} without a verdict before",
+            cases(newly_wrong)
+        );
+        outcome = outcome.and(FAILED, &text);
+    }
+    if now_unjudged > 0 {
+        let text = format!("no verdict for {} that passed before", cases(now_unjudged));
+        outcome = outcome.and(NOT_JUDGED, &text);
+    }
+    if common.attempted == 0 {
+        let text = match regressions + now_unjudged {
+            0 => "nothing was compared: no common case passed or failed in the later run",
+            _ => "no common case passed or failed in the later run",
+        };
+        outcome = outcome.and(NOT_JUDGED, text);
+    }
+    outcome
 }
 
 /// The changes as text: regressions, new passes, other changes, and totals.
@@ -209,21 +195,13 @@ pub fn render(before: &Report, now: &Report) -> String {
     let others = changes
         .iter()
         .filter(|change| !change.is_worse(now) && !change.is_gain());
-    let in_runs = |runs: [bool; 2]| {
-        let others = others.clone();
-        Vec::from_iter(others.filter(|it| [it.from.is_some(), it.to.is_some()] == runs))
-    };
-    section("another verdict", in_runs([true, true]));
-    for (count, label) in [
-        (in_runs([false, true]).len(), "new cases"),
-        (
-            in_runs([true, false]).len(),
-            "cases that were not run this time",
-        ),
-    ] {
-        if count > 0 {
-            lines.push(format!("{label}: {count}"));
-        }
+    let in_both = others.filter(|it| it.from.is_some() && it.to.is_some());
+    section("another verdict", in_both.collect());
+    if let count @ 1.. = changes.iter().filter(|it| it.from.is_none()).count() {
+        lines.push(format!("new cases: {count}"));
+    }
+    if let count @ 1.. = changes.iter().filter(|it| it.to.is_none()).count() {
+        lines.push(format!("cases that were not run this time: {count}"));
     }
     let (before, now) = common_figures(before, now);
     lines.push(format!(

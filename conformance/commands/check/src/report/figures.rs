@@ -4,7 +4,6 @@
 //! A case has *weak evidence* if its expected behaviour is inferred, disputed or reported by only one source. All other evidence
 //! is *strong*.
 
-use lookback_cases::corpus::Strength;
 use lookback_cases::run::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -44,19 +43,11 @@ pub struct Figures {
 impl Figures {
     /// Counts these cases.
     pub fn of<'a>(cases: impl IntoIterator<Item = &'a CaseReport>) -> Self {
-        Self::tally(cases.into_iter().map(|case| (case.verdict, case.is_weak())))
+        Self::count(cases.into_iter().map(|case| (case.verdict, case.is_weak())))
     }
 
-    /// Counts verdicts, each with the strength of its evidence.
-    pub fn count(verdicts: impl IntoIterator<Item = (Verdict, Strength)>) -> Self {
-        Self::tally(
-            verdicts
-                .into_iter()
-                .map(|(verdict, strength)| (verdict, strength.is_weak())),
-        )
-    }
-
-    fn tally(verdicts: impl Iterator<Item = (Verdict, bool)>) -> Self {
+    /// Counts verdicts, each with whether its evidence is weak.
+    pub fn count(verdicts: impl Iterator<Item = (Verdict, bool)>) -> Self {
         let mut figures = Self::default();
         for (verdict, is_weak) in verdicts {
             figures.cases += 1;

@@ -1,30 +1,11 @@
 //! Reads JSON reports, including those of earlier releases.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use lookback_cases::finding::Tier;
+use lookback_command::CommandError;
 
 use super::{Report, stored};
-
-/// Why a report cannot be used.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum ReportFileError {
-    /// The file is unreadable or not a report, for the given reason.
-    #[error("{0}: {1}; give what `lookback check --json FILE` wrote")]
-    Invalid(PathBuf, String),
-    /// The baseline was run with another `--tier`, and so counted other severities of difference than the run it is compared
-    /// with.
-    #[error("{path}: this run had --tier {} and the later one --tier {}; use the same tier for both", .earlier.word(), .later.word())]
-    TierMismatch {
-        /// The baseline's file.
-        path: PathBuf,
-        /// The baseline's tier.
-        earlier: Tier,
-        /// The later run's tier.
-        later: Tier,
-    },
-}
 
 /// A report that was read from a file.
 #[derive(Debug)]
@@ -40,8 +21,13 @@ impl ReportFile {
     ///
     /// # Errors
     /// The file is unreadable or not a report.
-    pub fn read(path: &Path) -> Result<Self, ReportFileError> {
-        let invalid = |reason: String| ReportFileError::Invalid(path.to_owned(), reason);
+    pub fn read(path: &Path) -> Result<Self, CommandError> {
+        let invalid = |reason: String| {
+            CommandError(format!(
+                "{}: {reason}; give what `lookback check --json FILE` wrote",
+                path.display()
+            ))
+        };
         let text = lookback_command::read(path).map_err(|error| invalid(error.to_string()))?;
         let fields: serde_json::Value = text.parse().unwrap_or_default();
         // Each kind of file counts its own versions, so the kind is checked first.
@@ -83,14 +69,15 @@ impl ReportFile {
     ///
     /// # Errors
     /// The file is not a report, or its run used a different `--tier`.
-    pub(crate) fn read_judged_baseline(path: &Path, tier: Tier) -> Result<Report, ReportFileError> {
+    pub(crate) fn read_judged_baseline(path: &Path, tier: Tier) -> Result<Report, CommandError> {
         let report = Self::read(path)?.judged_if_complete();
         if report.tier() != tier {
-            return Err(ReportFileError::TierMismatch {
-                path: path.to_owned(),
-                earlier: report.tier(),
-                later: tier,
-            });
+            return Err(CommandError(format!(
+                "{}: this run had --tier {} and the later one --tier {}; use the same tier for both",
+                path.display(),
+                report.tier().word(),
+                tier.word()
+            )));
         }
         Ok(report)
     }

@@ -7,18 +7,13 @@ use lookback_cases::expectations::Standing;
 use lookback_cases::run::Verdict;
 use lookback_command::{INTERRUPTED, counted};
 use lookback_gate::evidence::Evidence;
-use lookback_gate::outcome::{self, nothing_unexpected, worse};
+use lookback_gate::outcome::{FAILED, NOT_JUDGED, nothing_unexpected, worse};
 use lookback_reporting::incidents::Incidents;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::levels::Level;
 use super::{CaseReport, Report};
-
-/// The exit status of a run that found something unexpected.
-pub const FAILED: u8 = outcome::FAILED;
-/// The exit status of an inconclusive run: requested cases got neither a pass nor a failure.
-pub const NOT_JUDGED: u8 = outcome::NOT_JUDGED;
 
 const PENDING: &str = "pending";
 
@@ -47,16 +42,11 @@ impl Outcome {
 
     /// The outcome of the cases of a report, and of what else the run has `evidence` about.
     pub(crate) fn of_cases(report: &Report, mut evidence: Evidence) -> Self {
-        let cases_with = |standing| {
-            report
-                .cases
-                .iter()
-                .filter(move |case| case.standing == standing)
-        };
+        let cases = || report.cases.iter();
+        let cases_with = |standing| cases().filter(move |it| it.standing == standing);
         let known_deviations = cases_with(Standing::Expected).filter(|case| {
             case.expected.is_some() && case.verdict != Verdict::Pass && !case.is_new()
         });
-        let pending = report.figures.pending;
         let mut success = nothing_unexpected(
             known_deviations.count(),
             "verdict other than pass",
@@ -68,34 +58,16 @@ impl Outcome {
         if let Some(warning) = mostly_unsupported(report) {
             success += &format!("; warning: {warning}");
         }
-        let (unexpected, unsettled) = (
-            cases_with(Standing::Unexpected).count(),
-            cases_with(Standing::Unsettled).count(),
-        );
-        let passed_or_failed =
-            |case: &CaseReport| matches!(case.verdict, Verdict::Pass | Verdict::Fail);
-        let none_passed_or_failed = pending == 0 && !report.cases.iter().any(passed_or_failed);
-        let mut data_cases = report
-            .cases
-            .iter()
-            .filter(|case| case.kind().is_data_case())
-            .peekable();
-        let all_data_cases_unsupported = data_cases.peek().is_some()
-            && data_cases
-                .all(|case| case.verdict == Verdict::Unsupported && case.expected.is_none());
+        if let count @ 1.. = cases_with(Standing::Unexpected).count() {
+            evidence.add_found([counted(count, "unexpected verdict")]);
+        }
         evidence.add_inconclusive(pending_cases(report));
-        evidence.add_judged("cases", report.cases.iter().any(passed_or_failed));
-        evidence.add_found((unexpected > 0).then(|| counted(unexpected, "unexpected verdict")));
-        evidence.add_inconclusive((unsettled > 0).then(|| {
-            let cases = counted(unsettled, "case");
-            format!("{cases} without the verdict that was expected")
-        }));
-        let unjudged = match (none_passed_or_failed, all_data_cases_unsupported) {
-            (true, _) => Some("nothing was judged: no case passed or failed"),
-            (_, true) => Some("no data was judged: every backup, export and import is unsupported"),
-            _ => None,
-        };
-        evidence.add_inconclusive(unjudged.map(str::to_owned));
+        if let count @ 1.. = cases_with(Standing::Unsettled).count() {
+            let cases = counted(count, "case");
+            evidence.add_inconclusive([format!("{cases} without the verdict that was expected")]);
+        }
+        evidence.add_inconclusive(why_nothing_is_judged(report).map(str::to_owned));
+        evidence.add_judged("cases", cases().any(CaseReport::is_judged));
         Self::decided(evidence, &success)
     }
 
@@ -155,27 +127,26 @@ impl Outcome {
     /// Merges in the exit status and message of another phase of the run, such as its soak test. Status 0 changes nothing; of
     /// two other statuses the more severe one is kept.
     #[must_use]
-    pub fn and(self, status: u8, text: &str) -> Self {
-        match (self.status, status) {
-            (_, 0) => self,
-            (0, _) => Self {
-                status,
-                text: text.to_owned(),
-                ..self
-            },
-            (current, _) => Self {
-                status: worse(current, status),
-                text: format!("{}; {text}", self.text),
-                ..self
-            },
+    pub fn and(mut self, status: u8, text: &str) -> Self {
+        if status == 0 {
+            return self;
         }
+        self.text = match self.status {
+            0 => text.to_owned(),
+            _ => format!("{}; {text}", self.text),
+        };
+        self.status = worse(self.status, status);
+        self
     }
 
     /// Takes the incidents again, after further ones have come.
     pub(crate) fn and_incidents(mut self, incidents: Incidents) -> Self {
         let failures = incidents.failures();
         self.evidence.add_incidents(incidents);
-        self.and_if(!failures.is_empty(), FAILED, &failures.join("; "))
+        if failures.is_empty() {
+            return self;
+        }
+        self.and(FAILED, &failures.join("; "))
     }
 
     /// Adds the exit status of the soak test that a conformance level requires.
@@ -184,15 +155,6 @@ impl Outcome {
         match status {
             FAILED => self.and(status, "the soak found a violation"),
             _ => self.and(status, "the soak has no verdict"),
-        }
-    }
-
-    /// Like [`Self::and`], but only if `applies`.
-    pub(super) fn and_if(self, applies: bool, status: u8, text: &str) -> Self {
-        if applies {
-            self.and(status, text)
-        } else {
-            self
         }
     }
 
@@ -211,6 +173,20 @@ impl Outcome {
     }
 }
 
+/// Why the run says nothing about the service, or about its data, if it does not.
+fn why_nothing_is_judged(report: &Report) -> Option<&'static str> {
+    if report.figures.pending == 0 && !report.cases.iter().any(CaseReport::is_judged) {
+        return Some("nothing was judged: no case passed or failed");
+    }
+    let data_cases = Vec::from_iter(report.cases.iter().filter(|it| it.kind().is_data_case()));
+    let has_no_data = !data_cases.is_empty() && data_cases.into_iter().all(is_newly_unsupported);
+    has_no_data.then_some("no data was judged: every backup, export and import is unsupported")
+}
+
+fn is_newly_unsupported(case: &CaseReport) -> bool {
+    case.verdict == Verdict::Unsupported && case.expected.is_none()
+}
+
 /// Why a run of `--resume` is not over, if it is not.
 fn pending_cases(report: &Report) -> Option<String> {
     let cases = counted(report.figures.pending, "case");
@@ -221,9 +197,7 @@ fn pending_cases(report: &Report) -> Option<String> {
 /// A warning about the unsupported cases that no expectation lists, if they are at least half of the run.
 pub(crate) fn mostly_unsupported(report: &Report) -> Option<String> {
     let cases = report.cases.iter();
-    let count = cases
-        .filter(|case| case.verdict == Verdict::Unsupported && case.expected.is_none())
-        .count();
+    let count = cases.filter(|it| is_newly_unsupported(it)).count();
     (count > 0 && count * 2 >= report.cases.len()).then(|| {
         format!(
             "{count} of {} were not judged, because they are unsupported",

@@ -11,7 +11,7 @@ mod head;
 mod matrix;
 
 use lookback_gate::baseline::Comparison;
-pub use lookback_page::{document, history};
+use lookback_page::document;
 use maud::{PreEscaped, html};
 
 use super::changes::between;

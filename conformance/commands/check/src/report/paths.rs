@@ -25,10 +25,10 @@ use lookback_cases::run::CaseResult;
 use lookback_cases::words;
 use lookback_command::counted;
 
+use super::Report;
 use super::case::selector;
 use super::causes::most_important;
 use super::table::title;
-use super::{Judged, Report};
 use crate::check::PathQuestion;
 pub use counts::table_of_counts;
 use shows::{CaseEnding, Shows, against_path, live_defect, of_live_table, of_path};
@@ -58,7 +58,7 @@ enum PathAnswer {
 pub struct Row {
     title: String,
     is_retired: bool,
-    cells: Vec<Cell>,
+    pub(super) cells: Vec<Cell>,
     /// The cases that have kept a path from being judged, each with the name of its cell.
     blocked: Vec<(&'static str, String)>,
     /// The cases that have shown the live table to be wrong.
@@ -119,17 +119,45 @@ pub(super) fn shares(case: &Case, column: Option<RecoveryPath>) -> bool {
     case.has_shared_table() && column.is_some_and(|it| RecoveryPath::all_of(case).contains(&it))
 }
 
-/// A case with a shared table may end at any of its paths. The cases that it replaces then say what is left open.
-fn of_column(
+/// A case, the column in which it counts, and its ending if it has run.
+type PlacedCase<'c, 'e> = (
+    &'c Case,
+    Option<Option<RecoveryPath>>,
+    Option<CaseEnding<'e>>,
+);
+
+/// The cases that have a say in a column, each with what it shows there.
+fn shown_in<'c>(
     corpus: &Corpus,
-    case: &Case,
+    cases: &[PlacedCase<'c, '_>],
     column: Option<RecoveryPath>,
-    ending: &CaseEnding<'_>,
-) -> Shows {
-    match of_path(corpus, case, column, ending) {
-        Shows::NotCompared | Shows::NotOffered if case.has_shared_table() => Shows::NotRun,
-        shows => shows,
-    }
+) -> Vec<(&'c Case, Shows)> {
+    let shown = cases.iter().filter_map(|(case, own, ending)| {
+        if *own != Some(column) && !shares(case, column) {
+            return Some((
+                *case,
+                against_path(corpus, case, column?, ending.as_ref()?)?,
+            ));
+        }
+        let shows = match ending.as_ref().map(|it| of_path(corpus, case, column, it)) {
+            // A case with a shared table may end at any of its paths. The cases that it replaces then say what is left open.
+            Some(Shows::NotCompared | Shows::NotOffered) if case.has_shared_table() => None,
+            shows => shows,
+        };
+        Some((*case, shows.unwrap_or(Shows::NotRun)))
+    });
+    shown.collect()
+}
+
+/// The cases that have kept a path from being judged, the most telling first.
+fn blocking_ids(mut shown: Vec<(&Case, Shows)>, has_failed: impl Fn(&Case) -> bool) -> Vec<String> {
+    shown.retain(|(case, shows)| match shows {
+        Shows::Unjudged | Shows::NotCompared => true,
+        Shows::NotRun => has_failed(case),
+        _ => false,
+    });
+    shown.sort_by_key(|(case, shows)| (*shows, !case.kind().is_data_case()));
+    shown.iter().map(|(case, _)| case.id.clone()).collect()
 }
 
 fn compares_items(case: &Case) -> bool {
@@ -145,7 +173,7 @@ impl PathQuestion for TableOfPaths<'_> {
     }
 
     fn shows_wrong_data(&self, case: &Case, run: &CaseResult) -> bool {
-        let ending = CaseEnding::of_run(run.verdict, "", run.failure.as_ref());
+        let ending = CaseEnding::of_run(run);
         let shown = column_of(case).map(|column| of_path(self.0, case, column, &ending));
         matches!(shown, Some(Shows::WrongData | Shows::NoData))
     }
@@ -153,36 +181,27 @@ impl PathQuestion for TableOfPaths<'_> {
 
 impl Row {
     /// The row for a report.
-    pub fn of_judged(corpus: &Corpus, report: &Judged) -> Self {
+    pub fn of_judged(corpus: &Corpus, report: &Report) -> Self {
         let runs: BTreeMap<_, _> = report.cases.iter().map(|case| (&case.id, case)).collect();
         let title = title(&report.target.name, &report.target.versions);
-        let mut row = Self::new(title, corpus, |case| {
-            let run = runs.get(&case.id)?;
-            let reason = run.reason.as_deref().unwrap_or_default();
-            Some(CaseEnding::of_run(
-                run.verdict,
-                reason,
-                run.failure.as_ref(),
-            ))
-        });
+        let ending = |case: &Case| Some(CaseEnding::of_run(runs.get(&case.id)?));
+        let mut row = Self::new(title, corpus, ending);
         let mut defects = BTreeMap::new();
-        for case in corpus
-            .cases
-            .iter()
-            .filter(|it| row.live_ids.contains(&it.id))
-        {
-            let findings = runs
-                .get(&case.id)
-                .map(|it| it.findings())
-                .unwrap_or_default();
+        for case in &corpus.cases {
+            let findings = match runs.get(&case.id) {
+                Some(run) if row.live_ids.contains(&case.id) => run.findings(),
+                _ => continue,
+            };
             let entries = Vec::from_iter(findings.iter().filter_map(|it| Entry::all_of(it).pop()));
             let all = Vec::from_iter(&entries);
             for (finding, entry) in findings.iter().zip(&entries) {
                 // Items that a wrong response explains are listed as that response.
-                let shows = live_defect(corpus, case, &all, entry)
-                    .filter(|_| entry.blamed != Blamed::MisansweredWrite);
-                let cause = words::cause(finding).replace("live table: ", "");
-                shows.map(|it| defects.entry((it, cause)).or_insert(&case.id));
+                if entry.blamed != Blamed::MisansweredWrite
+                    && let Some(shows) = live_defect(corpus, case, &all, entry)
+                {
+                    let cause = words::cause(finding).replace("live table: ", "");
+                    defects.entry((shows, cause)).or_insert(&case.id);
+                }
             }
         }
         let defects = defects.into_iter();
@@ -208,7 +227,7 @@ impl Row {
     }
 
     /// The cases whose failures have kept a path from being judged. A time-out after a failure is not its doing.
-    pub(super) fn blocked_ids(&self, report: &Judged) -> Vec<String> {
+    pub(super) fn blocked_ids(&self, report: &Report) -> Vec<String> {
         let blocked = report.cases.iter().filter(|case| {
             let ending = case.failure.as_ref().map(Findings::ending);
             self.blocked.iter().any(|(_, id)| *id == case.id)
@@ -218,7 +237,7 @@ impl Row {
     }
 
     /// What is wrong with the live table, or why a path is not judged.
-    pub(super) fn remarks(&self, cell: &Cell, report: &Judged) -> Vec<String> {
+    pub(super) fn remarks(&self, cell: &Cell, report: &Report) -> Vec<String> {
         if cell.name == LIVE_TABLE {
             return self.live_defects.clone();
         }
@@ -241,23 +260,15 @@ impl Row {
         Vec::from_iter(remark)
     }
 
-    pub(super) fn cells(&self) -> &[Cell] {
-        &self.cells
-    }
-
     /// A selection of cases shows only what it has tried, and a run that has tried no path shows nothing.
-    pub(super) fn cells_to_show(&self, report: &Report) -> Vec<Cell> {
+    pub(super) fn cells_to_show(&self, report: &Report) -> Vec<&Cell> {
         let has_tried_a_path = self
             .cells
             .iter()
             .any(|it| it.was_tried && it.name != LIVE_TABLE);
         let is_selection = report.profile.starts_with("selection");
-        let is_shown = |it: &Cell| has_tried_a_path && (it.was_tried || !is_selection);
-        self.cells
-            .iter()
-            .filter(|it| is_shown(it))
-            .cloned()
-            .collect()
+        let is_shown = |it: &&Cell| has_tried_a_path && (it.was_tried || !is_selection);
+        self.cells.iter().filter(is_shown).collect()
     }
 
     fn new<'a>(
@@ -267,34 +278,28 @@ impl Row {
     ) -> Self {
         let cases = corpus.cases.iter().filter(|it| compares_items(it));
         let cases = Vec::from_iter(cases.map(|case| (case, column_of(case), ending(case))));
-        let live = Vec::from_iter(cases.iter().map(|(case, _, ending)| {
-            ending
-                .as_ref()
-                .map_or(Shows::NotRun, |it| of_live_table(corpus, case, it))
-        }));
-        let live_ids = (cases.iter().zip(&live))
-            .filter(|(_, it)| matches!(it, Shows::WrongData | Shows::WrongResponse))
-            .map(|((case, ..), _)| case.id.clone())
-            .collect();
+        let mut live = Vec::new();
+        let mut live_ids = Vec::new();
+        for (case, _, ending) in &cases {
+            let shows = ending.as_ref().map(|it| of_live_table(corpus, case, it));
+            if matches!(shows, Some(Shows::WrongData | Shows::WrongResponse)) {
+                live_ids.push(case.id.clone());
+            }
+            live.push(shows.unwrap_or(Shows::NotRun));
+        }
         let has_own_case = cases
             .iter()
             .any(|(_, column, ending)| column.is_none() && ending.is_some());
         let (mut cells, mut blocked) = (vec![live_cell(&live, has_own_case)], Vec::new());
         let mut are_exports_offered = true;
         for column in columns() {
-            let shown = cases.iter().filter_map(|(case, own, ending)| {
-                let shows = match ending {
-                    _ if *own != Some(column) && !shares(case, column) => {
-                        against_path(corpus, case, column?, ending.as_ref()?)?
-                    }
-                    Some(ending) => of_column(corpus, case, column, ending),
-                    None => Shows::NotRun,
-                };
-                Some((*case, shows))
-            });
-            let shown = Vec::from_iter(shown);
+            let shown = shown_in(corpus, &cases, column);
             let unloaded = corpus.unloaded.iter().flat_map(|it| &it.paths);
-            let unloaded = Vec::from_iter(unloaded.filter(|it| it.0 == column).map(|it| it.1));
+            let unloaded = Vec::from_iter(
+                unloaded
+                    .filter(|(own, _)| *own == column)
+                    .map(|(_, it)| *it),
+            );
             let mut cell = path_cell(column, &shown, !unloaded.is_empty());
             if let Some(path) = column.filter(|_| cell.answer == PathAnswer::RightData) {
                 let has_ended_early = |case: &Case| {
@@ -313,18 +318,11 @@ impl Row {
                 }
                 _ => {}
             }
-            if matches!(
-                cell.answer,
-                PathAnswer::NotJudged | PathAnswer::NotProved(_)
-            ) {
-                let mut open = shown.clone();
-                open.retain(|(case, shows)| {
-                    let has_failed = || ending(case).is_some_and(|it| it.verdict == Verdict::Fail);
-                    matches!(shows, Shows::Unjudged | Shows::NotCompared)
-                        || (*shows == Shows::NotRun && has_failed())
-                });
-                open.sort_by_key(|(case, shows)| (*shows, !case.kind().is_data_case()));
-                blocked.extend(open.iter().map(|(case, _)| (cell.name, case.id.clone())));
+            if let PathAnswer::NotJudged | PathAnswer::NotProved(_) = cell.answer {
+                let has_failed =
+                    |case: &Case| ending(case).is_some_and(|it| it.verdict == Verdict::Fail);
+                let ids = blocking_ids(shown, has_failed);
+                blocked.extend(ids.into_iter().map(|id| (cell.name, id)));
             }
             cells.push(cell);
         }
@@ -380,11 +378,7 @@ impl Cell {
 
     /// The answer with its counts or its reason.
     pub fn in_words(&self) -> String {
-        self.in_words_of(&counted(self.compared_count, "case"))
-    }
-
-    /// `compared` is the number of what was compared, with its noun.
-    fn in_words_of(&self, compared: &str) -> String {
+        let compared = counted(self.compared_count, "case");
         let counts = format!("{} of {compared}", self.wrong_count);
         match (self.answer, self.wrong_count) {
             (PathAnswer::NotProved(missing), _) => {
@@ -414,21 +408,18 @@ impl Cell {
 }
 
 fn live_cell(shown: &[Shows], has_own_case: bool) -> Cell {
-    let right = match has_own_case {
-        true => PathAnswer::RightData,
-        false => PathAnswer::RightForPaths,
+    let answer = if shown.contains(&Shows::WrongData) {
+        PathAnswer::WrongData
+    } else if shown.contains(&Shows::WrongResponse) {
+        PathAnswer::WrongResponses
+    } else if !shown.contains(&Shows::RightData) {
+        PathAnswer::NotJudged
+    } else if has_own_case {
+        PathAnswer::RightData
+    } else {
+        PathAnswer::RightForPaths
     };
-    let answers = [
-        (Shows::WrongData, PathAnswer::WrongData),
-        (Shows::WrongResponse, PathAnswer::WrongResponses),
-        (Shows::RightData, right),
-    ];
-    let answer = answers.into_iter().find(|(it, _)| shown.contains(it));
-    Cell::new(
-        LIVE_TABLE,
-        answer.map_or(PathAnswer::NotJudged, |it| it.1),
-        shown,
-    )
+    Cell::new(LIVE_TABLE, answer, shown)
 }
 
 /// If the path has `data-*` cases, only they can establish "right data".

@@ -28,7 +28,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::causes::most_important;
-use super::{Judged, JudgedCase, Outcome};
+use super::{CaseReport, Outcome, Report};
 use crate::check::{Promise, Sampled};
 use breach::Reason;
 pub(crate) use formats::junit_tests;
@@ -130,12 +130,12 @@ impl PromiseSign {
 }
 
 /// The row of each promise.
-pub fn rows(corpus: &Corpus, report: &Judged) -> Vec<Row> {
+pub fn rows(corpus: &Corpus, report: &Report) -> Vec<Row> {
     let rows = Promise::all().iter().map(|it| row(corpus, report, it));
     rows.collect()
 }
 
-fn row(corpus: &Corpus, report: &Judged, promise: &'static Promise) -> Row {
+fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> Row {
     let (mut counted, mut left_out) = (Vec::new(), Vec::new());
     for sampled in &promise.sample {
         match shown(corpus, report, promise, sampled) {
@@ -204,7 +204,7 @@ fn row(corpus: &Corpus, report: &Judged, promise: &'static Promise) -> Row {
     }
 }
 
-fn run_of<'r>(report: &'r Judged, sampled: &Sampled) -> Option<&'r JudgedCase> {
+fn run_of<'r>(report: &'r Report, sampled: &Sampled) -> Option<&'r CaseReport> {
     report.cases.iter().find(|it| it.id == sampled.case)
 }
 
@@ -233,7 +233,7 @@ pub fn add_throttles(rows: &mut [Row], throttles: &Throttles) {
     row.left_out.clear();
 }
 
-fn shown(corpus: &Corpus, report: &Judged, promise: &Promise, sampled: &Sampled) -> PromiseSign {
+fn shown(corpus: &Corpus, report: &Report, promise: &Promise, sampled: &Sampled) -> PromiseSign {
     let case = corpus.cases.iter().find(|it| it.id == sampled.case);
     let Some((run, case)) = run_of(report, sampled).zip(case) else {
         return PromiseSign::LeftOut(format!("nothing has tested {}", sampled.about));
@@ -242,7 +242,7 @@ fn shown(corpus: &Corpus, report: &Judged, promise: &Promise, sampled: &Sampled)
     let breaches = breach::of(promise, case, &findings);
     let base_cases = promise.base().into_iter().flat_map(|it| &it.sample);
     let base_runs = base_cases.filter_map(|it| run_of(report, it));
-    let mut known = Vec::from_iter(base_runs.flat_map(JudgedCase::findings));
+    let mut known = Vec::from_iter(base_runs.flat_map(CaseReport::findings));
     known.retain(|it| !breach::is_of_restore_limit(it));
     let is_new = |breach: &&&Finding| !known.iter().any(|it| breach::are_alike(breach, it));
     if let Some(breach) = breaches.iter().find(is_new) {
@@ -272,7 +272,7 @@ fn shown(corpus: &Corpus, report: &Judged, promise: &Promise, sampled: &Sampled)
     }
 }
 
-fn other_defect(run: &JudgedCase, findings: &[&Finding]) -> String {
+fn other_defect(run: &CaseReport, findings: &[&Finding]) -> String {
     match most_important(findings) {
         Some(it) if it.blamed.is_live_table() && it.shows_wrong_items() => {
             "the live table already has wrong items".to_owned()
@@ -311,7 +311,7 @@ fn without_verdict(case: &Case, verdict: Verdict, reason: &str, is_aws: bool) ->
 }
 
 /// The outcome of a run that is about the promises, and about what else it has `evidence` of.
-pub fn outcome(report: &Judged, mut evidence: Evidence) -> Outcome {
+pub fn outcome(report: &Report, mut evidence: Evidence) -> Outcome {
     let rows = &report.promises;
     for row in rows {
         let why = row.reason.clone().unwrap_or_default();

@@ -49,7 +49,10 @@ impl Column {
                     None if case.unspecified.is_some() => Verdict::Unspecified,
                     None => Verdict::Pass,
                 };
-                (case.capability(), (verdict, corpus.strength(case)))
+                (
+                    case.capability(),
+                    (verdict, corpus.strength(case).is_weak()),
+                )
             })
             .collect();
         let names: BTreeSet<&str> = verdicts.iter().map(|(name, _)| *name).collect();

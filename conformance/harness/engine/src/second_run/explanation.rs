@@ -17,8 +17,10 @@ use lookback_cases::finding::{Finding, Findings};
 use lookback_cases::program::{Circumstances, Program};
 use lookback_cases::run::{CaseResult, TargetLost};
 use lookback_cases::verdict::trail::{CheckId, ClockDoubt};
+use lookback_command::CommandError;
 
 use crate::Engine;
+use crate::pool::Lease;
 use crate::run::{Recorded, not_run};
 
 /// How often a failure has to stay away alone and come beside its company, before chance is ruled out.
@@ -141,18 +143,7 @@ impl Engine {
 
     /// Runs a program once more, for a result that no file keeps.
     pub(super) async fn run_extra(&self, program: &Program) -> Result<CaseResult, TargetLost> {
-        let Ok(lease) = self.pool.lease().await else {
-            return Ok(not_run(program));
-        };
-        let options = self.options_without_resume();
-        Box::pin(self.run_on(
-            &lease,
-            program,
-            self.new_number(),
-            &options,
-            Recorded::Never,
-        ))
-        .await
+        self.run_unrecorded(self.pool.lease().await, program).await
     }
 
     /// Runs a program once more, where no other has left anything behind if the pool can see to that.
@@ -160,18 +151,20 @@ impl Engine {
     /// # Errors
     /// The service has become unreachable.
     pub async fn run_on_unused_process(&self, program: &Program) -> Result<CaseResult, TargetLost> {
-        let Ok(lease) = self.pool.lease_unused().await else {
+        let lease = self.pool.lease_unused().await;
+        self.run_unrecorded(lease, program).await
+    }
+
+    async fn run_unrecorded(
+        &self,
+        lease: Result<Lease<'_>, CommandError>,
+        program: &Program,
+    ) -> Result<CaseResult, TargetLost> {
+        let Ok(lease) = lease else {
             return Ok(not_run(program));
         };
-        let options = self.options_without_resume();
-        Box::pin(self.run_on(
-            &lease,
-            program,
-            self.new_number(),
-            &options,
-            Recorded::Never,
-        ))
-        .await
+        let (number, options) = (self.new_number(), self.options_without_resume());
+        Box::pin(self.run_on(&lease, program, number, &options, Recorded::Never)).await
     }
 
     /// The fewest programs of `company` beside which a program fails that has passed alone. `None` if they make no difference.

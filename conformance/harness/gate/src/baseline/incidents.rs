@@ -25,16 +25,14 @@ pub fn after_trial(
 }
 
 pub(super) fn entry(group: &Group<'_>) -> Entry {
-    let summary = group.summary();
-    let mut entry = match (group.first.kind, group.first.excuse) {
-        (IncidentKind::NotJudged, _) => Entry::new(Standing::LeftOut, summary),
-        (_, Some(Excuse::Baseline)) => Entry::new(Standing::Different, summary),
-        (_, Some(Excuse::Accepted | Excuse::Expectations)) => {
-            Entry::new(Standing::Accepted, summary)
-        }
-        (_, Some(Excuse::Unproven)) => Entry::new(Standing::Undecided, summary),
-        (_, None) => Entry::new(Standing::Worse, summary),
+    let standing = match group.first.excuse {
+        _ if group.first.kind == IncidentKind::NotJudged => Standing::LeftOut,
+        Some(Excuse::Baseline) => Standing::Different,
+        Some(Excuse::Accepted | Excuse::Expectations) => Standing::Accepted,
+        Some(Excuse::Unproven) => Standing::Undecided,
+        None => Standing::Worse,
     };
+    let mut entry = Entry::new(standing, group.summary());
     for (label, text) in group.facts() {
         entry = entry.with(label, text);
     }

@@ -82,6 +82,7 @@ impl<T, D> Default for Checked<T, D> {
     }
 }
 
+/// The address, and that of everything which contains it.
 fn wholes(address: &[String]) -> impl Iterator<Item = &[String]> {
     (0..=address.len()).filter_map(|length| address.get(..length))
 }
@@ -95,7 +96,7 @@ impl<T, D> Checked<T, D> {
     };
 }
 
-impl<T: Copy, D> Checked<T, D> {
+impl<T: Copy + Ord, D> Checked<T, D> {
     /// The same result, with another description of each defect.
     pub fn map<E>(&self, describe: impl Fn(&D) -> E) -> Checked<T, E> {
         let wrong = self.wrong.iter().map(|(address, it)| {
@@ -109,9 +110,7 @@ impl<T: Copy, D> Checked<T, D> {
             loss_of_job: self.loss_of_job,
         }
     }
-}
 
-impl<T: Copy + Ord, D> Checked<T, D> {
     /// Of several defects at one place, the first of the most severe tier is kept.
     pub fn add(&mut self, address: Address, row: Row, tier: T, defect: D) {
         if self.wrong.get(&address).is_none_or(|it| tier < it.tier) {
@@ -156,29 +155,28 @@ impl<T: Copy + Ord, D> Checked<T, D> {
             tier,
         };
         let regressions = other.into_iter().flat_map(|it| scale.regressions(self, it));
+        let mut worse = Vec::from_iter(regressions.flat_map(|(_, places)| places));
         let mut seen = BTreeSet::new();
-        let worse = Vec::from_iter(
-            regressions
-                .flat_map(|it| it.1)
-                .filter(|it| seen.insert(it.0)),
-        );
-        let own = scale
-            .places(self)
-            .filter(|it| other.is_none_or(|other| other.at(it.0).is_none()));
-        let (new, uncovered) =
-            own.partition(|it| other.is_some_and(|other| !scale.is_wrong_at(other, it.0)));
-        let standings = [
-            (Standing::Worse, worse),
-            (Standing::Different, new),
-            (Standing::NewlyVisible, uncovered),
-        ];
-        let (standing, mut places) = standings.into_iter().find(|it| !it.1.is_empty())?;
-        places.sort_by_key(|it| it.1.tier);
-        Some((
-            standing,
-            places.first()?.1.tier,
-            places.iter().map(|it| &it.1.defect).collect(),
-        ))
+        worse.retain(|(address, _)| seen.insert(*address));
+        let (mut different, mut newly_visible) = (Vec::new(), Vec::new());
+        for place @ (address, _) in scale.places(self) {
+            match other {
+                Some(other) if other.at(address).is_some() => {}
+                Some(other) if !scale.is_wrong_at(other, address) => different.push(place),
+                _ => newly_visible.push(place),
+            }
+        }
+        let (standing, mut places) = if !worse.is_empty() {
+            (Standing::Worse, worse)
+        } else if !different.is_empty() {
+            (Standing::Different, different)
+        } else {
+            (Standing::NewlyVisible, newly_visible)
+        };
+        places.sort_by_key(|(_, wrong)| wrong.tier);
+        let (_, most_severe) = places.first()?;
+        let defects = places.iter().map(|(_, wrong)| &wrong.defect);
+        Some((standing, most_severe.tier, defects.collect()))
     }
 
     /// How bad a repetition is beyond `baseline`, in the respect in which `suspect` is worse than that.
@@ -219,7 +217,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
 
     fn places_of_items(&self, result: &'a Checked<T, D>) -> impl Iterator<Item = Place<'a, T, D>> {
         self.places(result)
-            .filter(|it| matches!(it.1.row, Row::Item { .. } | Row::ResultSet))
+            .filter(|(_, wrong)| matches!(wrong.row, Row::Item { .. } | Row::ResultSet))
     }
 
     fn is_wrong_at(&self, result: &Checked<T, D>, address: &[String]) -> bool {
@@ -230,15 +228,12 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
 
     /// Whether a place that is wrong in this way is a loss of something that `other` has.
     fn is_lost_beside(&self, other: &Checked<T, D>, address: &[String], row: Row) -> bool {
-        let whole = address.split_last().map_or(address, |it| it.1);
+        let whole = address.split_last().map_or(address, |(_, whole)| whole);
         match row {
             // A wrong value is more than none.
             _ if row.is_missing() => {
-                !self.is_wrong_at(other, whole)
-                    && !other
-                        .wrong
-                        .get(address)
-                        .is_some_and(|it| it.row.is_missing())
+                let of_other = other.wrong.get(address);
+                !self.is_wrong_at(other, whole) && !of_other.is_some_and(|it| it.row.is_missing())
             }
             Row::Item {
                 damage: Damage::Changed,
@@ -264,7 +259,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
                         && !self.is_lost_beside(result, address, wrong.row)
                 });
                 let own = self.places(result);
-                let own = own.filter(|it| self.is_lost_beside(other, it.0, it.1.row));
+                let own = own.filter(|(address, it)| self.is_lost_beside(other, address, it.row));
                 Badness([recurring.count(), own.count(), 0])
             }
             Respect::WrongItems => {
@@ -278,7 +273,9 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
             Respect::ResultSet => Badness::of(
                 self.is_wrong_at(result, &[]) || self.places_of_items(result).next().is_some(),
             ),
-            Respect::Fields => Badness([suspected.iter().copied().filter(is_wrong).count(), 0, 0]),
+            Respect::Fields => {
+                Badness::of_count(suspected.iter().copied().filter(is_wrong).count())
+            }
         }
     }
 
@@ -290,7 +287,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
     ) -> Vec<Regression<'a, T, D>> {
         let [own_items, other_items] =
             [own, other].map(|it| Vec::from_iter(self.places_of_items(it).map(|it| it.0)));
-        let has_wrong_set = self.places(other).any(|it| it.1.row == Row::ResultSet);
+        let has_wrong_set = self.places(other).any(|(_, it)| it.row == Row::ResultSet);
         let is_regression = |respect, (address, wrong): &Place<'a, T, D>| match (respect, wrong.row)
         {
             (Respect::Losses, row) => self.is_lost_beside(other, address, row),

@@ -1,4 +1,4 @@
-//! A comparison for the terminal.
+//! Prints how a changed build of a service compares with its baseline, for the terminal.
 
 use lookback_reporting::lines::Lines;
 use lookback_reporting::story::{self, Severity, Story};
@@ -43,14 +43,16 @@ impl Entry {
                 _ => story.fact(label, text),
             }
         }
-        (self.repeat.iter()).for_each(|it| story.command("repeat", it));
+        if let Some(command) = &self.repeat {
+            story.command("repeat", command);
+        }
         story.note = String::from_iter(notes.iter().map(|it| format!(" ({it})")));
         story
     }
 
     /// Everything but the title, for JUnit and annotations.
-    pub(super) fn details(&self, columns: Option<usize>) -> String {
-        let mut lines = Lines::new(2, 9, columns);
+    pub(super) fn details(&self) -> String {
+        let mut lines = Lines::new(2, 9, None);
         if let Some(sides) = &self.sides {
             lines.line("expected", &sides.expected);
             lines.line("baseline", &sides.baseline);

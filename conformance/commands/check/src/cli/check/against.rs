@@ -1,4 +1,5 @@
-//! `check` beside a baseline: runs the selection on both builds, and then the turns that the engine's [`Driver`] asks for.
+//! Compares a changed build of a service with its baseline. Both run the selected cases, and then *turns*: repetitions of the cases that
+//! were worse on the change, until the engine's [`Driver`] knows whether that was chance.
 
 mod build;
 
@@ -11,7 +12,7 @@ use futures::future::join_all;
 use lookback_cases::baseline::{CheckId, Examined, table_probe};
 use lookback_cases::case::Case;
 use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_cases::run::CaseResult;
 use lookback_command::{
     Bar, CommandError, INTERRUPTED, Signals, counted, listen, print_diagnostic,
 };
@@ -24,7 +25,7 @@ use tokio::sync::{OnceCell, oneshot};
 use super::Check;
 use crate::cli::args::CheckArgs;
 use crate::report::against::{CaseSighting, CaseSuspects, conclude, name_of_cause};
-use crate::report::{Judged, Outcome};
+use crate::report::{CaseReport, Outcome, Report};
 use build::Build;
 
 /// The results of some cases on the baseline, and those on the change.
@@ -48,7 +49,7 @@ struct Builds<'a> {
 struct Compared {
     comparison: Comparison,
     /// That of the change.
-    report: Judged,
+    report: Report,
     outcome: Outcome,
 }
 
@@ -65,11 +66,8 @@ async fn both<T>(
 fn differing_checks(runs: [&CaseResult; 2]) -> [Vec<CheckId>; 2] {
     let [one, other] = &runs.map(|it| Examined::new(it.clone()).results);
     [(one, other), (other, one)].map(|(own, other)| {
-        Vec::from_iter(
-            own.worse_than(other, Tier::Wording)
-                .iter()
-                .map(|it| it.id.clone()),
-        )
+        let differences = own.worse_than(other, Tier::Wording);
+        differences.iter().map(|it| it.id.clone()).collect()
     })
 }
 
@@ -238,10 +236,8 @@ impl Repeater<Examined> for Builds<'_> {
             let ids = Vec::from_iter(jobs.iter().map(|it| &it.sample));
             let results = self.turn(&ids).await;
             bar.advance(1, WHERE.to_owned());
-            Ok(self
-                .unless_start_failed(results)?
-                .map(paired)
-                .unwrap_or_default())
+            let results = self.unless_start_failed(results)?;
+            Ok(results.map(paired).unwrap_or_default())
         });
         let pairs: Vec<Result<_, CommandError>> = join_all(running).await;
         bar.finish();
@@ -280,7 +276,7 @@ impl Repeater<Examined> for Builds<'_> {
     }
 }
 
-impl Check<'_> {
+impl<'a> Check<'a> {
     /// Runs the gate, reports it, and returns the exit status.
     pub(super) async fn run_against_baseline(&self) -> Result<u8, CommandError> {
         let baseline_log = IncidentLog::default();
@@ -313,9 +309,13 @@ impl Check<'_> {
         self.args.accept.iter().cloned().collect()
     }
 
-    /// Runs both builds until they are compared. `None` after a signal.
-    async fn compare(&self, baseline_log: &IncidentLog) -> Result<Option<Compared>, CommandError> {
-        let (args, started, mut signals) = (self.args, Instant::now(), listen()?);
+    /// Connects to both builds, or starts them. `None` after a signal.
+    async fn connect_builds(
+        &self,
+        baseline_log: &IncidentLog,
+    ) -> Result<Option<Builds<'a>>, CommandError> {
+        let (args, started) = (self.args, Instant::now());
+        let mut signals = listen()?;
         if let Some(level) = self.selection.level.filter(|it| it.soak) {
             return Err(CommandError(format!(
                 "--level {} needs a soak; run `lookback check` without it, and `lookback soak --faults`, each with the baseline",
@@ -337,13 +337,12 @@ impl Check<'_> {
             () = signals.next() => return Ok(None),
         };
         // A change that has lost its clock is not judged where the baseline is.
-        let has_clock = [&baseline, &change]
-            .iter()
-            .any(|it| it.setup.description.movable_clock);
+        let has_clock =
+            baseline.setup.description.movable_clock || change.setup.description.movable_clock;
         let mut cases = self.cases.clone();
         self.selection
             .drop_slow_cases(&mut cases, |case| args.has_time_for(case, has_clock))?;
-        let mut builds = Builds {
+        Ok(Some(Builds {
             baseline,
             change,
             cases,
@@ -351,6 +350,13 @@ impl Check<'_> {
             turns_max: OnceCell::new(),
             signals: RefCell::new(signals),
             started,
+        }))
+    }
+
+    /// Runs both builds until they are compared. `None` after a signal.
+    async fn compare(&self, baseline_log: &IncidentLog) -> Result<Option<Compared>, CommandError> {
+        let Some(mut builds) = self.connect_builds(baseline_log).await? else {
+            return Ok(None);
         };
         let mut results = builds.first_runs().await?;
         if !builds.is_interrupted() {
@@ -360,7 +366,7 @@ impl Check<'_> {
         let corpus = self.corpus;
         let name_of = |it: &CaseSighting<'_>| name_of_cause(corpus, it);
         let driver = Driver::new(Rules {
-            tier: args.tier(),
+            tier: self.args.tier(),
             accepted: self.accepted(),
             name_of: &name_of,
             listing: Listing::All,
@@ -379,9 +385,20 @@ impl Check<'_> {
             print_diagnostic("interrupted: the builds are not compared");
             return Ok(None);
         }
+        let compared = self.conclude(&builds, &results, &driver.suspects(), logs);
+        Ok(Some(compared))
+    }
 
-        let suspects = driver.suspects();
-        let took_s = started.elapsed().as_secs_f64();
+    /// Words what the first runs and the turns have shown.
+    fn conclude(
+        &self,
+        builds: &Builds<'_>,
+        results: &BothResults,
+        suspects: &CaseSuspects<'_>,
+        logs: Logs<'_>,
+    ) -> Compared {
+        let args = self.args;
+        let took_s = builds.started.elapsed().as_secs_f64();
         let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
         let mut comparison = Comparison {
             baseline: args.against.name().unwrap_or_default().to_owned(),
@@ -390,19 +407,17 @@ impl Check<'_> {
             ..Comparison::default()
         };
         let setup = Some(&builds.change.setup);
-        let reports = (results.each_ref()).map(|it| self.report_of(it, setup, took_s));
-        let evidence = |report: &Judged| {
+        let reports = results
+            .each_ref()
+            .map(|it| self.report_of(it, setup, took_s));
+        let evidence = |report: &Report| {
             let mut evidence = args.evidence(self.selection, self.corpus, report, &results[1]);
-            let mut verdicts = report.cases.iter().map(|it| it.verdict);
-            evidence.add_judged(
-                "cases",
-                verdicts.any(|it| matches!(it, Verdict::Pass | Verdict::Fail)),
-            );
+            evidence.add_judged("cases", report.cases.iter().any(CaseReport::is_judged));
             evidence
         };
         let command = super::rerun::whole_command(args);
         let (report, outcome) = conclude(
-            &suspects,
+            suspects,
             self.corpus,
             reports,
             &command,
@@ -410,12 +425,12 @@ impl Check<'_> {
             &mut comparison,
             evidence,
         );
-        self.warn_of_needless_accepts(&suspects);
-        Ok(Some(Compared {
+        self.warn_of_needless_accepts(suspects);
+        Compared {
             comparison,
             report,
             outcome,
-        }))
+        }
     }
 
     /// A name may come from a commit that cannot be changed any more, so it is no error.

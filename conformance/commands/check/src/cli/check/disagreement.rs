@@ -1,11 +1,13 @@
 //! Keeps the evidence if DynamoDB disagrees with a case. Such a run takes long and costs money, so it is always recorded.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use lookback_account::names::now_ms;
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_command::quote;
 use lookback_service::aws::MODEL_IS_SUSPECT;
+
+use crate::cli::args::CheckArgs;
 
 /// The recording of a run on AWS without `--record`. It is deleted unless a case fails.
 pub(super) struct SpareRecording(pub PathBuf);
@@ -39,16 +41,14 @@ impl Drop for SpareRecording {
 
 /// What to do about the failures among the cases that this invocation has run on AWS. Empty if there are none.
 pub(super) fn advice(
+    args: &CheckArgs,
     runs: &[CaseResult],
     spare: Option<SpareRecording>,
-    given: Option<&Path>,
 ) -> String {
-    if runs.iter().all(|it| it.verdict != Verdict::Fail) {
+    if !args.aws.aws || runs.iter().all(|it| it.verdict != Verdict::Fail) {
         return String::new();
     }
-    let path = spare
-        .map(SpareRecording::keep)
-        .or(given.map(Path::to_owned));
+    let path = spare.map(SpareRecording::keep).or(args.record.clone());
     let Some(path) = path.map(|it| it.display().to_string()) else {
         return format!("{MODEL_IS_SUSPECT}\n");
     };

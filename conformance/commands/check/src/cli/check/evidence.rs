@@ -10,13 +10,8 @@ use crate::report::Report;
 use crate::report::paths::coverage::add_paths;
 
 impl CheckArgs {
-    fn selects_cases(&self) -> bool {
-        let by_name = !self.cases.is_empty() || !self.filters.is_empty();
-        by_name || !self.case_files.is_empty() || self.failed.is_some() || self.level.is_some()
-    }
-
-    /// The option that has chosen the cases of the run, and so has left out the paths that none of them takes.
-    fn selecting_option(&self) -> &'static str {
+    /// The option other than `--profile` that has chosen the cases, and so has left out the paths that none of them takes.
+    fn selecting_option(&self) -> Option<&'static str> {
         let options = [
             ("--case", !self.cases.is_empty()),
             ("--filter", !self.filters.is_empty()),
@@ -25,7 +20,7 @@ impl CheckArgs {
             ("--level", self.level.is_some()),
         ];
         let given = options.into_iter().find(|(_, is_given)| *is_given);
-        given.map_or("--profile", |(name, _)| name)
+        given.map(|(name, _)| name)
     }
 
     /// The paths and the restarts. A level that alone decides the status names its cases itself.
@@ -37,24 +32,25 @@ impl CheckArgs {
         runs: &[CaseResult],
     ) -> Evidence {
         let mut evidence = Evidence::default();
-        let narrowed_by = match self.selects_cases() || report.target.movable_clock {
-            true => self.selecting_option(),
-            false if self.replay.is_some() => "the recording",
-            false => "--profile on a real clock",
+        let narrowed_by = match self.selecting_option() {
+            Some(option) => option,
+            None if report.target.movable_clock => "--profile",
+            None if self.replay.is_some() => "the recording",
+            None => "--profile on a real clock",
         };
         if !self.gate_on_level && !self.answers_promises(selection) {
             add_paths(&mut evidence, corpus, report, narrowed_by);
         }
         if self.persistent {
             let is_judged = |it: &&CaseResult| matches!(it.verdict, Verdict::Pass | Verdict::Fail);
-            let coverage = match runs
+            let was_restarted = runs
                 .iter()
                 .filter(is_judged)
-                .any(|it| it.trail.was_restarted)
-            {
-                true => Coverage::Judged,
-                false if self.selects_cases() => Coverage::left_out(self.selecting_option()),
-                false => Coverage::missing(
+                .any(|it| it.trail.was_restarted);
+            let coverage = match self.selecting_option() {
+                _ if was_restarted => Coverage::Judged,
+                Some(option) => Coverage::left_out(option),
+                None => Coverage::missing(
                     "no case has read anything back while the service was idle",
                     "see that its tables and jobs complete, or leave out --persistent",
                 ),

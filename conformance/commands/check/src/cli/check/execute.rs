@@ -18,28 +18,11 @@ use crate::check::{Catalogue, Sparing, judge_on_two_servers};
 use crate::cli::args::CheckArgs;
 use crate::cli::progress::Progress;
 
-/// Who follows the results as they come, and what is run again or left out because of them.
-pub struct Watch<'a> {
+/// What the results of a run lead to as they come: they are shown, and decide which cases run again or are left out.
+pub struct Steering<'a> {
     pub progress: Progress,
     pub reruns: RerunPolicy,
     pub sparing: Sparing<'a>,
-}
-
-impl Watch<'_> {
-    /// Every case runs, and runs again only if its process or the clock may be at fault. Any other second run would hide from a
-    /// comparison what strikes by chance.
-    pub fn of(progress: Progress) -> Self {
-        let reruns = RerunPolicy {
-            doubts_clock: true,
-            isolates_crashes: true,
-            ..RerunPolicy::default()
-        };
-        Self {
-            progress,
-            reruns,
-            sparing: Sparing::default(),
-        }
-    }
 }
 
 enum RunEnd {
@@ -55,7 +38,7 @@ pub async fn run_cases(
     setup: &TargetSetup,
     cases: &[&Case],
     options: &Options,
-    mut watch: Watch<'_>,
+    mut steering: Steering<'_>,
     (signals, supervisor_signals): (Signals, Signals),
 ) -> Result<(Vec<CaseResult>, Completion), CommandError> {
     let owned = setup.own(&args.aws, &args.at, &options.prefix);
@@ -71,10 +54,10 @@ pub async fn run_cases(
     };
     let work = async {
         let ended = match &setup.aws {
-            Some(aws) => run.on_aws(aws, guarded, &mut watch, signals).await,
-            None => run.until_signal(guarded, &mut watch, signals).await,
+            Some(aws) => run.on_aws(aws, guarded, &mut steering, signals).await,
+            None => run.until_signal(guarded, &mut steering, signals).await,
         };
-        watch.progress.finish();
+        steering.progress.finish();
         ended
     };
     let (ended, mut completion) =
@@ -129,21 +112,18 @@ impl Run<'_> {
         &self,
         aws: &RateLimitedTarget,
         guarded: Option<Arc<dyn Target>>,
-        watch: &mut Watch<'_>,
+        steering: &mut Steering<'_>,
         mut signals: Signals,
     ) -> (Vec<CaseResult>, RunEnd) {
-        let engine = Engine::new(
-            self.pool(guarded),
-            self.options.clone(),
-            watch.reruns.clone(),
-        );
+        let reruns = steering.reruns.clone();
+        let engine = Engine::new(self.pool(guarded), self.options.clone(), reruns);
         let mut so_far = Vec::new();
         let on_result = |result: &CaseResult| {
             // This target retries throttles itself, so no case has seen them.
             if aws.throttles() > 0 {
                 self.options.note_throttle_of_others();
             }
-            watch.progress.record_finished_case(result);
+            steering.progress.record_finished_case(result);
             so_far.push(result.clone());
         };
         let lost =
@@ -168,7 +148,7 @@ impl Run<'_> {
     async fn until_signal(
         &self,
         guarded: Option<Arc<dyn Target>>,
-        watch: &mut Watch<'_>,
+        steering: &mut Steering<'_>,
         mut signals: Signals,
     ) -> (Vec<CaseResult>, RunEnd) {
         let shared = self.options.shared.clone();
@@ -183,10 +163,10 @@ impl Run<'_> {
                 tokio::select! {
                     biased;
                     problem = tables.problem() => Err(problem),
-                    results = self.results(Some(tables.clone()), watch) => results.map_err(lost),
+                    results = self.results(Some(tables.clone()), steering) => results.map_err(lost),
                 }
             }
-            None => self.results(None, watch).await.map_err(lost),
+            None => self.results(None, steering).await.map_err(lost),
         };
         interrupt.abort();
         match results {
@@ -199,34 +179,29 @@ impl Run<'_> {
     async fn results(
         &self,
         guarded: Option<Arc<dyn Target>>,
-        watch: &mut Watch<'_>,
+        steering: &mut Steering<'_>,
     ) -> Result<Vec<CaseResult>, TargetLost> {
-        let Self {
-            args,
-            setup,
-            cases,
-            options,
-        } = *self;
-        let on_result = |result: &CaseResult| watch.progress.record_finished_case(result);
+        let (setup, cases, options) = (self.setup, self.cases, self.options);
+        let on_result = |result: &CaseResult| steering.progress.record_finished_case(result);
         if setup.embedded_server.is_some() && cases.len() > 1 {
-            let model = args.model_settings();
+            let model = self.args.model_settings();
             return judge_on_two_servers(
                 setup.target(),
                 model,
                 cases,
                 options,
-                &watch.reruns,
+                &steering.reruns,
                 on_result,
             )
             .await;
         }
         let pool = self.pool(guarded);
-        let engine = Engine::new(pool.clone(), options.clone(), watch.reruns.clone());
+        let engine = Engine::new(pool.clone(), options.clone(), steering.reruns.clone());
         if !pool.is_started() {
             return engine.results(cases, on_result).await;
         }
         let results = engine
-            .results(&Catalogue::new(cases, &watch.sparing, &pool), on_result)
+            .results(&Catalogue::new(cases, &steering.sparing, &pool), on_result)
             .await;
         setup.look_for_crashes().await;
         results

@@ -9,11 +9,11 @@ use lookback_reporting::incidents::{Excuse, Incident, Incidents};
 use lookback_service::setup::TargetSetup;
 
 use super::Check;
-use crate::report::{Judged, Outcome};
+use crate::report::{Outcome, Report};
 
 impl Check<'_> {
     /// The incidents of a run without a baseline. Expectations excuse those of the cases that they list for that reason.
-    pub(super) fn incidents_of(&self, report: &Judged, runs: &[CaseResult]) -> Incidents {
+    pub(super) fn incidents_of(&self, report: &Report, runs: &[CaseResult]) -> Incidents {
         let is_listed = |id: &String| {
             let case = report.cases.iter().find(|it| it.id == *id);
             case.is_some_and(|it| it.expected.is_some() && it.standing != Standing::Unexpected)
@@ -51,7 +51,7 @@ impl Check<'_> {
     pub(super) async fn add_late_crashes(
         &self,
         setup: &TargetSetup,
-        report: &Judged,
+        report: &Report,
         outcome: Outcome,
         status: u8,
     ) -> Result<u8, CommandError> {

@@ -15,15 +15,11 @@ use lookback_command::{CommandError, counted};
 use lookback_reference::{Settings, Throttling};
 use lookback_reference_server::ChoiceMode;
 use lookback_reporting::incidents::IncidentLog;
-use lookback_service::aws::Location;
 use lookback_service::setup::{Named, TargetSetup, model_settings};
 
-use super::case_files::OwnCaseFile;
-use super::output::Output;
-use crate::check::{ExpectationFile, ExpectationFileError, Selection};
+use crate::check::{ExpectationFile, Selection};
 use crate::cli::args::CheckArgs;
 use crate::cli::profile::Profile;
-use crate::report::file::ReportFile;
 use crate::report::{RunInfo, TargetReport};
 
 /// The default number of concurrent cases on a real clock.
@@ -31,30 +27,20 @@ const JOBS: usize = 8;
 /// The default limit on the instances of a started service with a movable clock.
 const INSTANCES: usize = 16;
 
-/// The option that was meant, if the value of `--baseline` is no file but a build.
-fn option_for_build(value: &std::path::Path) -> Option<&'static str> {
-    let text = value.to_string_lossy();
-    let is_address = text.contains("://")
-        || text
-            .rsplit_once(':')
-            .is_some_and(|it| it.1.parse::<u16>().is_ok());
-    match value.exists() {
-        false if text.contains("{port}") => Some("--baseline-cmd COMMAND"),
-        false if is_address => Some("--baseline-endpoint URL"),
-        _ => None,
-    }
-}
-
 impl CheckArgs {
     /// Whether the target is a service outside this process.
     pub(super) fn is_external(&self) -> bool {
         self.at.endpoint.is_some() || self.aws.aws || self.start_cmd.is_some()
     }
 
+    /// Whether the verdicts are compared with a file of expectations.
+    pub(super) fn has_expectations(&self) -> bool {
+        self.expectations.is_some() || self.target.is_some()
+    }
+
     /// Whether the promises decide the exit status. A gate and a level are about every case.
     pub(super) fn answers_promises(&self, selection: &Selection) -> bool {
-        let has_expectations = self.expectations.is_some() || self.target.is_some();
-        let is_gate = has_expectations || self.against.name().is_some();
+        let is_gate = self.has_expectations() || self.against.name().is_some();
         selection.is_of_promises && !is_gate && self.level.is_none()
     }
 
@@ -63,48 +49,10 @@ impl CheckArgs {
         self.jobs.map_or(default, usize::from)
     }
 
-    /// The requested reports. The baseline is read now, because the run may overwrite its file.
-    pub(super) fn output(
-        &self,
-        selection: &Selection,
-        case_files: &[OwnCaseFile],
-    ) -> Result<Output, CommandError> {
-        let baseline = self.baseline.as_deref();
-        if let Some(option) = baseline.and_then(option_for_build) {
-            return Err(CommandError(format!(
-                "--baseline takes the file of an earlier report; to compare with another build, give {option}"
-            )));
-        }
-        let baseline = baseline.map(|path| ReportFile::read_judged_baseline(path, selection.tier));
-        Ok(Output {
-            verbose: self.verbose,
-            names_cases: !selection.ids.is_empty() && self.failed.is_none(),
-            baseline: baseline.transpose()?,
-            failed: self
-                .failed
-                .as_deref()
-                .map(ReportFile::read)
-                .transpose()?
-                .map(ReportFile::judged_if_complete),
-            case_files: case_files.to_vec(),
-            level: self.level,
-            gates_on_level: self.gate_on_level,
-            has_promises: selection.is_of_promises,
-            answers_promises: self.answers_promises(selection),
-            stricter_command: super::rerun::stricter_command(self),
-            has_expectations: self.expectations.is_some() || self.target.is_some(),
-            location: self.aws.aws.then(|| Location::new(&self.at.region, "")),
-            json: self.json.clone(),
-            junit: self.junit.clone(),
-            html: self.html.clone(),
-            badge: self.badge.clone(),
-        })
-    }
-
     pub(super) fn expectation_file(
         &self,
         corpus_source: &Source,
-    ) -> Result<ExpectationFile, ExpectationFileError> {
+    ) -> Result<ExpectationFile, CommandError> {
         ExpectationFile::open(
             corpus_source,
             self.expectations.as_deref(),
@@ -234,8 +182,9 @@ impl CheckArgs {
         }
     }
 
-    /// For a further run beside that of `--resume` or `--record`, or in place of it, with a state of its own.
-    pub(super) fn options_without_reruns(
+    /// The options of a run that is neither resumed nor recorded, and shares no state with another: that of one of two builds, or
+    /// that of the shrinker.
+    pub(super) fn separate_options(
         &self,
         corpus: &Corpus,
         setup: &TargetSetup,
@@ -243,18 +192,15 @@ impl CheckArgs {
         let lacks = UnsupportedCapabilities::declare_among(&self.lacks, &corpus.ids());
         let mut shared = Shared::with_unsupported(lacks.map_err(CommandError)?);
         shared.service_ends_with_run = setup.started.is_some();
-
         shared.incidents = setup.incidents.clone();
         Ok(Options {
-            wait_s_max: self.wait_s_max(),
-            poll_s_max: self.poll_s_max(),
             shared: Arc::new(shared),
             policy: lookback_cases::run::Policy {
                 makes_every_check: self.against.name().is_some(),
                 skips_real_timers: self.is_smoke(),
                 ..Default::default()
             },
-            ..Options::new()
+            ..self.run_options(None)
         })
     }
 

@@ -1,18 +1,22 @@
 //! The output of `check`: terminal text, report files, and annotations and a summary for GitHub Actions.
 
 use std::borrow::Cow;
-use std::path::PathBuf;
+use std::path::Path;
 
 use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Criteria;
+use lookback_cases::expectations::Policy;
 use lookback_cases::run::CaseResult;
-use lookback_command::{CommandError, columns, counted, print, print_verbatim};
+use lookback_command::{CommandError, columns, print, print_verbatim};
 use lookback_gate::actions::{append_job_summary, is_in_github_actions};
 use lookback_gate::baseline::{Comparison, Files};
 use lookback_gate::evidence::Evidence;
 use lookback_gate::files::{write_junit, write_report};
 use lookback_service::aws::Location;
 
+use super::case_files::OwnCaseFile;
+use crate::check::Selection;
+use crate::cli::args::CheckArgs;
+use crate::report::file::ReportFile;
 use crate::report::levels::Level;
 use crate::report::terminal::Layout;
 use crate::report::{
@@ -20,72 +24,93 @@ use crate::report::{
 };
 
 /// The reports that the user has asked for.
-pub struct Output {
-    pub verbose: bool,
-    /// Whether the user has named the cases, which then show their differences even if those are known.
-    pub names_cases: bool,
-    /// An earlier report to compare with.
-    pub baseline: Option<Report>,
-    /// The report of `--failed`.
-    pub failed: Option<Report>,
+pub struct Output<'a> {
+    args: &'a CheckArgs,
+    selection: &'a Selection,
     /// The user's own case files, which the printed rerun commands must name.
-    pub case_files: Vec<super::case_files::OwnCaseFile>,
-    /// The level of `--level`.
-    pub level: Option<Level>,
-    /// Whether that level alone decides the exit status.
-    pub gates_on_level: bool,
-    /// Whether the reports have a row for each promise.
-    pub has_promises: bool,
-    /// Whether those rows decide the exit status.
-    pub answers_promises: bool,
-    /// The command that is next in strictness after those rows.
-    pub stricter_command: String,
-    /// Whether the verdicts are compared with an expectation file.
-    pub has_expectations: bool,
+    case_files: &'a [OwnCaseFile],
+    /// The report of `--baseline`.
+    baseline: Option<Report>,
+    /// The report of `--failed`.
+    failed: Option<Report>,
     /// Set with `--aws`.
     pub location: Option<Location>,
-    pub json: Option<PathBuf>,
-    pub junit: Option<PathBuf>,
-    pub html: Option<PathBuf>,
-    pub badge: Option<PathBuf>,
 }
 
-impl Output {
+/// The option that was meant, if the value of `--baseline` is no file but a build.
+fn option_for_build(value: &Path) -> Option<&'static str> {
+    if value.exists() {
+        return None;
+    }
+    let text = value.to_string_lossy();
+    if text.contains("{port}") {
+        return Some("--baseline-cmd COMMAND");
+    }
+    let has_port = text
+        .rsplit_once(':')
+        .is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+    (has_port || text.contains("://")).then_some("--baseline-endpoint URL")
+}
+
+impl<'a> Output<'a> {
+    /// Reads the earlier reports now, because the run may overwrite their files.
+    pub fn new(
+        args: &'a CheckArgs,
+        selection: &'a Selection,
+        case_files: &'a [OwnCaseFile],
+    ) -> Result<Self, CommandError> {
+        let baseline = args.baseline.as_deref();
+        if let Some(option) = baseline.and_then(option_for_build) {
+            return Err(CommandError(format!(
+                "--baseline takes the file of an earlier report; to compare with another build, give {option}"
+            )));
+        }
+        let baseline = baseline.map(|path| ReportFile::read_judged_baseline(path, selection.tier));
+        let baseline = baseline.transpose()?;
+        let failed = args.failed.as_deref().map(ReportFile::read).transpose()?;
+        Ok(Self {
+            args,
+            selection,
+            case_files,
+            baseline,
+            failed: failed.map(ReportFile::judged_if_complete),
+            location: args.aws.aws.then(|| Location::new(&args.at.region, "")),
+        })
+    }
+
     /// Builds the report of a run.
     pub fn report(
         &self,
         corpus: &Corpus,
         runs: &[CaseResult],
-        criteria: &Criteria,
+        policy: &Policy,
         info: RunInfo,
     ) -> Report {
-        // The command line that reruns a case.
-        let command = info.repeat.clone();
-        let mut report = Report::of_results(corpus, runs, criteria, info.clone());
-        if let Some(level) = self
-            .level
-            .filter(|level| level.soak && !self.gates_on_level)
+        let mut report = Report::of_results(corpus, runs, policy, info.clone());
+        if let Some(level) = self.args.level
+            && level.soak
+            && !self.args.gate_on_level
         {
             // The cases of the levels below count for the level, but not for the exit status.
             let own_runs = Vec::from_iter(runs.iter().filter(|run| level.has(&run.id)).cloned());
             report = Report {
                 levels: report.levels,
-                ..Report::of_results(corpus, &own_runs, criteria, info)
+                ..Report::of_results(corpus, &own_runs, policy, info.clone())
             };
         }
-        if self.has_promises {
+        if self.selection.is_of_promises {
             report.promises = promises::rows(corpus, &report);
         }
-        super::rerun::add_case_file_options(&command, &self.case_files, &mut report);
+        super::rerun::add_case_file_options(&info.repeat, self.case_files, &mut report);
         report
     }
 
     /// The outcome of the cases, and of what else the run has `evidence` about.
     pub fn outcome(&self, report: &Report, evidence: Evidence) -> Outcome {
-        match self.level.filter(|_| self.gates_on_level) {
-            Some(level) => Outcome::of_level(report, level, evidence),
-            None if self.answers_promises => promises::outcome(report, evidence),
-            None => Outcome::of_cases(report, evidence),
+        match self.args.level {
+            Some(level) if self.args.gate_on_level => Outcome::of_level(report, level, evidence),
+            _ if self.args.answers_promises(self.selection) => promises::outcome(report, evidence),
+            _ => Outcome::of_cases(report, evidence),
         }
     }
 
@@ -105,55 +130,46 @@ impl Output {
 
     /// Prints the report.
     pub fn print(&self, report: &Report, outcome: &Outcome, corpus: &Corpus) {
+        let (args, located) = (self.args, self.located(report));
         if let Some(earlier) = &self.failed {
             print(&super::failed::text(earlier, report));
         }
-        if self.has_promises {
-            let is_all = self.answers_promises && !self.verbose && !self.names_cases;
+        // Cases that the user has named show their differences even if those are known.
+        let names_cases = !self.selection.ids.is_empty() && args.failed.is_none();
+        if self.selection.is_of_promises {
+            let is_all = args.answers_promises(self.selection) && !args.verbose && !names_cases;
             let outcome = is_all.then_some(outcome);
-            let next = &self.stricter_command;
-            print_verbatim(&promises::text(
-                &self.located(report),
-                outcome,
-                next,
-                columns(),
-            ));
+            let next = super::rerun::stricter_command(args);
+            print_verbatim(&promises::text(&located, outcome, &next, columns()));
             if is_all {
                 return;
             }
         }
         let layout = Layout {
-            verbose: self.verbose,
+            verbose: args.verbose,
             columns: columns(),
             groups: is_in_github_actions(),
         };
-        print_verbatim(&terminal::of_run(
-            &self.located(report),
-            layout,
-            outcome,
-            self.has_expectations && !self.gates_on_level,
-            self.names_cases,
-            corpus,
-        ));
-        let is_asked = |name: &str| {
-            self.level
-                .is_some_and(|it| it.name == name || it.builds_on(name))
-        };
-        for level in report
-            .levels
-            .iter()
-            .filter(|it| is_asked(&it.name) && !self.verbose)
-        {
-            print(&format!(
-                "level       {:<9} {}\n",
-                level.name,
-                level.distance()
-            ));
+        let is_gate = args.has_expectations() && !args.gate_on_level;
+        let text = terminal::of_run(&located, layout, outcome, is_gate, names_cases, corpus);
+        print_verbatim(&text);
+        if let Some(level) = args.level {
+            self.print_level(report, level);
         }
-        if let Some(level) = self.level.filter(|_| !self.gates_on_level)
-            && (Outcome::of_level(report, level, Evidence::default()).status == 0)
-                != (report.exit_status() == 0)
-        {
+    }
+
+    /// Prints how far the service is from the level of `--level`, and from those that it builds on.
+    fn print_level(&self, report: &Report, asked: Level) {
+        for level in &report.levels {
+            let is_asked = asked.name == level.name || asked.builds_on(&level.name);
+            if is_asked && !self.args.verbose {
+                let distance = level.distance();
+                print(&format!("level       {:<9} {distance}\n", level.name));
+            }
+        }
+        let is_reached = Outcome::of_level(report, asked, Evidence::default()).status == 0;
+        let cases_pass = report.exit_status() == 0;
+        if is_reached != cases_pass && !self.args.gate_on_level {
             print(
                 "hint: the exit status is that of the cases; with --gate-on-level, only the level decides it\n",
             );
@@ -183,7 +199,7 @@ impl Output {
         }
         self.write_files(report, outcome, corpus, None)?;
         let report = &self.located(report);
-        if let Some(path) = &self.junit {
+        if let Some(path) = &self.args.junit {
             write_junit(path, junit::render(report, outcome))?;
         }
         if is_in_github_actions() {
@@ -210,7 +226,7 @@ impl Output {
         corpus: &Corpus,
     ) -> Result<(), CommandError> {
         let files = Files {
-            junit: self.junit.as_ref(),
+            junit: self.args.junit.as_ref(),
             html: None,
         };
         comparison.publish("check", files, columns(), report.took_s)?;
@@ -225,7 +241,7 @@ impl Output {
         corpus: &Corpus,
         comparison: Option<&Comparison>,
     ) -> Result<(), CommandError> {
-        if let Some(path) = &self.json {
+        if let Some(path) = &self.args.json {
             let location = self.location.as_ref();
             let region = location.map(|it| it.region.as_str());
             let account = location.and_then(|it| it.account.as_deref());
@@ -234,26 +250,18 @@ impl Output {
                 &json::render(report, outcome, region, account, comparison),
             )?;
         }
-        if let Some(path) = &self.html {
+        if let Some(path) = &self.args.html {
             let gate = match comparison {
                 Some(comparison) => page::PageGate::Baseline(comparison),
-                None if self.has_expectations => page::PageGate::Expectations,
+                None if self.args.has_expectations() => page::PageGate::Expectations,
                 None => page::PageGate::None,
             };
             let (report, earlier) = (self.located(report), self.baseline.as_ref());
             write_report(path, &page::render(&report, corpus, earlier, outcome, gate))?;
         }
-        if let Some(path) = &self.badge {
+        if let Some(path) = &self.args.badge {
             write_report(path, &levels::badge(&report.levels))?;
         }
         Ok(())
     }
-}
-
-/// Adds the number of throttles to the result, which every summary shows.
-pub fn with_throttles(mut outcome: Outcome, count: usize) -> Outcome {
-    if count > 0 {
-        outcome.text += &format!("; {} throttled", counted(count, "request"));
-    }
-    outcome
 }

@@ -2,19 +2,15 @@
 
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::OWN;
-use lookback_cases::finding::{Got, Kind};
+use lookback_cases::finding::{Finding, Got, Kind};
 use lookback_cases::run::CaseResult;
 use lookback_cases::words;
 
 /// Gives a reason to each failure of an own case at a step which the reference model fails too.
 pub async fn note_doubts(corpus: &Corpus, runs: &mut [CaseResult]) {
     for run in runs.iter_mut().filter(|it| it.id.starts_with(OWN)) {
-        let Some((case, failure)) = corpus
-            .cases
-            .iter()
-            .find(|it| it.id == run.id)
-            .zip(run.failure.as_mut())
-        else {
+        let case = corpus.cases.iter().find(|it| it.id == run.id);
+        let (Some(case), Some(failure)) = (case, &mut run.failure) else {
             continue;
         };
         let on_model = lookback_reproduce::on_model(case)
@@ -33,15 +29,16 @@ pub async fn note_doubts(corpus: &Corpus, runs: &mut [CaseResult]) {
             words::step(shared),
             words::got(shared)
         );
-        run.reason = Some(Vec::from_iter(run.reason.take().into_iter().chain([doubt])).join("; "));
-        // Their words would call the request valid.
-        let is_unreturned = |it: &lookback_cases::finding::Finding| it.kind == Kind::NotReturned;
-        for finding in failure
-            .0
-            .iter_mut()
-            .filter(|it| is_unreturned(it) && on_model.0.iter().any(is_unreturned))
-        {
-            finding.got = Got::words(format!("{} has failed", shared.operation()));
+        run.reason = Some(match &run.reason {
+            Some(reason) => format!("{reason}; {doubt}"),
+            None => doubt,
+        });
+        // The usual words for items that have not come back would call the request valid.
+        let is_unreturned = |it: &Finding| it.kind == Kind::NotReturned;
+        if on_model.0.iter().any(is_unreturned) {
+            for finding in failure.0.iter_mut().filter(|it| is_unreturned(it)) {
+                finding.got = Got::words(format!("{} has failed", shared.operation()));
+            }
         }
     }
 }

@@ -7,7 +7,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use lookback_cases::case::Case;
-use lookback_cases::finding::Insight;
+use lookback_cases::expectations::Standing;
+use lookback_cases::finding::{Insight, Tier};
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, judge_program};
 use lookback_cases::words;
@@ -22,7 +23,7 @@ use serde_json::Value;
 
 use super::Check;
 use crate::cli::args::CheckArgs;
-use crate::report::{Judged, JudgedCase, causes};
+use crate::report::{CaseReport, Report, causes};
 
 /// The most runs on the service for one test.
 const TRIES_MAX: u32 = 1500;
@@ -33,8 +34,8 @@ const DURATION_MAX: Duration = Duration::from_secs(600);
 struct WrittenTest<'r> {
     calls: Value,
     defect: Option<Defect>,
-    /// The id of the case that has failed, and the title of the test.
-    origin: (&'r String, String),
+    case_id: &'r String,
+    title: String,
     /// Its case, if the user has named that.
     scope: Option<&'r String>,
     path: PathBuf,
@@ -42,9 +43,9 @@ struct WrittenTest<'r> {
 
 /// Runs the candidates of the shrinker.
 struct CandidateRunner<'a> {
-    setup: &'a TargetSetup,
     options: &'a Options,
     pool: Pool,
+    has_movable_clock: bool,
     last_number: AtomicUsize,
 }
 
@@ -60,70 +61,69 @@ impl CandidateRunner<'_> {
 }
 
 /// The command that writes the test of the most important failure.
-pub fn hint(args: &CheckArgs, report: &Judged) -> Option<String> {
-    (args.is_external() && args.pytest.is_none() && !args.aws.aws && !args.persistent)
-        .then_some(())?;
+pub fn hint(args: &CheckArgs, report: &Report) -> Option<String> {
+    let can_shrink = args.is_external() && !args.aws.aws && !args.persistent;
+    if !can_shrink || args.pytest.is_some() {
+        return None;
+    }
     let mut cases = causes::cases_in_fix_order(report).into_iter();
-    let first = cases.find(|it| {
-        it.failure.is_some() && it.standing != lookback_cases::expectations::Standing::Expected
-    })?;
-    let is_alone = report.cases.len() == 1;
-    let selector = if is_alone {
-        String::new()
-    } else {
-        format!(" --case {}", first.id)
+    let first = cases.find(|it| it.failure.is_some() && it.standing != Standing::Expected)?;
+    let selector = match report.cases.len() {
+        1 => String::new(),
+        _ => format!(" --case {}", first.id),
     };
     Some(format!(
         "hint: add{selector} --pytest tests/ for a short standalone test, or --verbose for the requests and the sources\n"
     ))
 }
 
+/// The failures of a case in `tier` or a more severe one, without those that say no more than another.
+fn distinct_failures(case: &CaseReport, tier: Tier) -> Vec<Failure> {
+    let Some(findings) = &case.failure else {
+        return Vec::new();
+    };
+    let mut failures = Failure::all_of(findings);
+    failures.retain(|it| it.finding.tier() <= Some(tier));
+    let mut failures = Failure::without_consequences(failures);
+    // The status of a failed import says no more than its missing items.
+    let is_import = |it: &Failure| matches!(it.finding.insight, Some(Insight::FailedImport { .. }));
+    if failures.iter().any(is_import) {
+        failures.retain(|it| !matches!(it.finding.insight, Some(Insight::Failure { .. })));
+    }
+    // One response tends to be wrong in several places for one reason. A failed status then speaks for them.
+    failures.dedup_by(|next, kept| {
+        let is_same = next.finding.step == kept.finding.step && next.finding.is_of_call();
+        if is_same && next.is_failed_status() {
+            std::mem::swap(next, kept);
+        }
+        is_same
+    });
+    failures
+}
+
 impl Check<'_> {
     /// A case that the user has named gets its own test. `--failed` names none.
-    fn scope<'r>(&self, case: &'r JudgedCase) -> Option<&'r String> {
+    fn scope<'r>(&self, case: &'r CaseReport) -> Option<&'r String> {
         let is_named = self.selection.ids.contains(&case.id)
             && (self.args.failed.is_none() || self.args.cases.contains(&case.id));
         is_named.then_some(&case.id)
     }
 
     /// One failure for each cause: of each case that was named, or else of the whole run.
-    fn failures<'r>(&self, report: &'r Judged) -> Vec<(&'r JudgedCase, Failure)> {
-        let (mut seen, mut failures) = (BTreeSet::new(), Vec::new());
-        let clause_of = |judged: &JudgedCase| {
-            let case = self.corpus.cases.iter().find(|it| it.id == judged.id);
-            case.map(Case::clause)
-        };
+    fn failures<'r>(&self, report: &'r Report) -> Vec<(&'r CaseReport, Failure)> {
+        let mut seen = BTreeSet::new();
+        let mut failures = Vec::new();
         for case in causes::cases_in_fix_order(report) {
-            let scope = self.scope(case);
-            let mut own = case
-                .failure
-                .as_ref()
-                .map(Failure::all_of)
-                .unwrap_or_default();
-            own.retain(|it| it.finding.tier() <= Some(self.args.tier()));
-            let mut own = Failure::without_consequences(own);
-            // The status of a failed import says no more than its missing items.
-            let has_failed_import = own
-                .iter()
-                .any(|it| matches!(it.finding.insight, Some(Insight::FailedImport { .. })));
-            own.retain(|it| {
-                !(has_failed_import && matches!(it.finding.insight, Some(Insight::Failure { .. })))
-            });
-            // One response tends to be wrong in several places for one reason.
-            own.dedup_by(|next, first| {
-                let is_same = next.finding.step == first.finding.step && next.finding.is_of_call();
-                if is_same && next.is_failed_status() {
-                    std::mem::swap(next, first);
+            let definition = self.corpus.cases.iter().find(|it| it.id == case.id);
+            let clause = definition.map(Case::clause);
+            for failure in distinct_failures(case, self.args.tier()) {
+                // All wrong items of a path have one cause, but a case about another clause may show another defect.
+                let clause_of_path = failure.finding.recovery_path().map(|_| clause);
+                let cause = words::cause(&failure.finding);
+                if seen.insert((self.scope(case), cause, clause_of_path)) {
+                    failures.push((case, failure));
                 }
-                is_same
-            });
-            // All wrong items of a path have one cause, but a case about another promise may show another defect.
-            let promise = |it: &Failure| it.finding.recovery_path().map(|_| clause_of(case));
-            failures.extend(
-                own.into_iter()
-                    .filter(|it| seen.insert((scope, words::cause(&it.finding), promise(it))))
-                    .map(|it| (case, it)),
-            );
+            }
         }
         failures
     }
@@ -133,7 +133,7 @@ impl Check<'_> {
         &self,
         folder: &Path,
         setup: &TargetSetup,
-        report: &Judged,
+        report: &Report,
         status: u8,
     ) -> Result<u8, CommandError> {
         let failures = self.failures(report);
@@ -141,7 +141,7 @@ impl Check<'_> {
             print("--pytest: no case has failed, so no test was written\n");
             return Ok(status);
         }
-        let options = &self.args.options_without_reruns(self.corpus, setup)?;
+        let options = &self.args.separate_options(self.corpus, setup)?;
         let owned = setup
             .own(&self.args.aws, &self.args.at, &options.prefix)
             .map(|it| it.announced());
@@ -152,9 +152,9 @@ impl Check<'_> {
         // A test has to fail by its own calls, so no other case may have used the process.
         pool.stop_available().await;
         let service = CandidateRunner {
-            setup,
             options,
             pool,
+            has_movable_clock: setup.description.movable_clock,
             last_number: AtomicUsize::new(0),
         };
         let (mut signals, shared) = (listen()?, options.shared.clone());
@@ -163,31 +163,22 @@ impl Check<'_> {
             shared.interrupted.store(true, Ordering::Relaxed);
         });
         let bar = Bar::new(failures.len() as u64, "failures shrunk", "");
-        let (written, completion) = supervise(
-            &Vec::from_iter(&owned),
-            listen()?,
-            self.shrink_each(
-                &Folder::of_tests(folder.to_owned()),
-                &failures,
-                &service,
-                &bar,
-            ),
-        )
-        .await;
+        let folder = Folder::of_tests(folder.to_owned());
+        let work = self.shrink_each(&folder, &failures, &service, &bar);
+        let (written, completion) = supervise(&Vec::from_iter(&owned), listen()?, work).await;
         bar.finish();
         interrupt.abort();
         written.transpose()?;
-        Ok(if options.shared.interrupted.load(Ordering::Relaxed) {
-            INTERRUPTED
-        } else {
-            completion.status(status)
-        })
+        if options.shared.interrupted.load(Ordering::Relaxed) {
+            return Ok(INTERRUPTED);
+        }
+        Ok(completion.status(status))
     }
 
     async fn shrink_each(
         &self,
         folder: &Folder,
-        failures: &[(&JudgedCase, Failure)],
+        failures: &[(&CaseReport, Failure)],
         service: &CandidateRunner<'_>,
         bar: &Bar,
     ) -> Result<(), CommandError> {
@@ -200,21 +191,14 @@ impl Check<'_> {
             };
             let id = &case.id;
             let progress = &|tries, steps| {
-                bar.advance(
-                    0,
-                    format!("{id}: {} left at try {tries}", counted(steps, "step")),
-                )
+                let left = counted(steps, "step");
+                bar.advance(0, format!("{id}: {left} left at try {tries}"))
             };
             let limits = Limits {
                 tries_max: TRIES_MAX,
-                has_movable_clock: service.setup.description.movable_clock,
+                has_movable_clock: service.has_movable_clock,
                 // Whoever names a case may be about to give the service a clock.
-                has_forced_clock: self.scope(judged).is_none()
-                    && service
-                        .setup
-                        .started
-                        .as_ref()
-                        .is_some_and(|it| it.0.moves_clock()),
+                has_forced_clock: self.scope(judged).is_none() && service.pool.has_forced_clock(),
                 stops,
                 progress,
             };
@@ -222,11 +206,8 @@ impl Check<'_> {
             let mut open = VecDeque::from([(case.clone(), failure.clone(), false)]);
             while let Some((source, failure, is_other)) = open.pop_front() {
                 let started = Instant::now();
-                let text = match Box::pin(reproduce(&source, &failure, limits, |it| {
-                    service.run(it, judged.result.trail.time_of_day_s)
-                }))
-                .await
-                {
+                let run = |it| service.run(it, judged.result.trail.time_of_day_s);
+                let text = match Box::pin(reproduce(&source, &failure, limits, run)).await {
                     Err(NotReproduced::Internal(why)) => {
                         print_diagnostic(&format!("while shrinking {id}: {why}"));
                         return Err(CommandError::internal(self.args.seed));
@@ -260,44 +241,33 @@ impl Check<'_> {
     fn write_test<'r>(
         &self,
         folder: &Folder,
-        &ShrunkTest {
-            judged,
-            case,
-            shrunk,
-            is_other,
-            took,
-        }: &ShrunkTest<'r, '_>,
+        test: &ShrunkTest<'r, '_>,
         failure: &Failure,
         written: &mut Vec<WrittenTest<'r>>,
     ) -> Result<String, CommandError> {
-        let (id, calls, defect, scope) = (
-            &case.id,
-            shrunk.calls(),
-            shrunk.defect(),
-            self.scope(judged),
-        );
-        // A title names what a failure needs, so two of one case with the same title differ only in plain values.
-        let source = (&judged.id, shrunk.title());
-        let is_twin = |it: &&WrittenTest<'_>| {
-            let defects = it.defect.as_ref().zip(defect.as_ref());
-            it.origin == source
-                || !is_other && it.scope == scope && defects.is_some_and(|(it, new)| it.covers(new))
-        };
+        let (judged, shrunk) = (test.judged, test.shrunk);
+        let (id, scope) = (&judged.id, self.scope(judged));
+        let calls = shrunk.calls();
         if let Some(same) = written.iter().find(|it| it.calls == calls) {
-            return Ok(format!(
-                "{id}: shrinks to the same calls as {}\n",
-                same.path.display()
-            ));
-        } else if let Some(twin) = written.iter().find(is_twin) {
-            return Ok(format!(
-                "{id}: probably the defect of {}: {}\n",
-                twin.path.display(),
-                shrunk.title()
-            ));
-        } else if !shrunk.deserves_test() {
+            let path = same.path.display();
+            return Ok(format!("{id}: shrinks to the same calls as {path}\n"));
+        }
+        let (title, defect) = (shrunk.title(), shrunk.defect());
+        let is_twin = |earlier: &&WrittenTest<'_>| {
+            // A title names what a failure needs, so two of one case with the same title differ only in plain values.
+            let has_same_title = earlier.case_id == id && earlier.title == title;
+            let defects = earlier.defect.as_ref().zip(defect.as_ref());
+            let is_covered = defects.is_some_and(|(known, new)| known.covers(new));
+            has_same_title || (!test.is_other && earlier.scope == scope && is_covered)
+        };
+        if let Some(twin) = written.iter().find(is_twin) {
+            let path = twin.path.display();
+            return Ok(format!("{id}: probably the defect of {path}: {title}\n"));
+        }
+        if !shrunk.deserves_test() {
             return Ok(no_test(judged, failure, shrunk.why_no_test()));
         }
-        let clause = shrunk.clause(case.clause()).unwrap_or_default();
+        let clause = shrunk.clause(test.case.clause()).unwrap_or_default();
         let origin = format!("`lookback check`, in the case {id}");
         let (path, _) = folder.add_test(shrunk, |name| {
             shrunk.pytest(name, self.corpus, clause, &origin)
@@ -308,7 +278,8 @@ impl Check<'_> {
         written.push(WrittenTest {
             calls,
             defect,
-            origin: source,
+            case_id: id,
+            title,
             scope,
             path,
         });
@@ -321,7 +292,7 @@ impl Check<'_> {
         let calls = counted(shrunk.call_count(), "call");
         story.title = format!(
             "{id}: shrunk to {calls} in {:.1} s{rest}: {}",
-            took.as_secs_f64(),
+            test.took.as_secs_f64(),
             story.title
         );
         story.command("test", &command);
@@ -331,7 +302,7 @@ impl Check<'_> {
 
 /// A shrunk failure of a case.
 struct ShrunkTest<'r, 's> {
-    judged: &'r JudgedCase,
+    judged: &'r CaseReport,
     case: &'s Case,
     shrunk: &'s Reproduction,
     /// Whether it is a defect that the shrinking of another has met.
@@ -339,7 +310,7 @@ struct ShrunkTest<'r, 's> {
     took: Duration,
 }
 
-fn no_test(case: &JudgedCase, failure: &Failure, why: &str) -> String {
+fn no_test(case: &CaseReport, failure: &Failure, why: &str) -> String {
     format!(
         "{}: no test for \"{}\": {why}\n  the case itself is its test, and with --pytest DIR it is shrunk alone: {}\n",
         case.id,

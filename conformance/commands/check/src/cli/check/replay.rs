@@ -11,6 +11,7 @@ use lookback_cases::recording::Recording;
 use lookback_cases::run::Options;
 use lookback_command::{CommandError, columns, counted, print};
 
+use super::output::Output;
 use crate::check::Selection;
 use crate::cli::args::CheckArgs;
 use crate::cli::progress::Progress;
@@ -25,7 +26,7 @@ pub async fn run(
     selection: &Selection,
     case_files: &[super::case_files::OwnCaseFile],
 ) -> Result<u8, CommandError> {
-    let output = args.output(selection, case_files)?;
+    let output = Output::new(args, selection, case_files)?;
     let mut expectation_file = args.expectation_file(corpus_source)?;
     let recording = Recording::open(path)?;
     let known_ids = corpus.ids();
@@ -34,20 +35,10 @@ pub async fn run(
     for id in gone {
         corpus.adopt(Case::placeholder(id));
     }
-    let mut cases = selection.apply(&corpus.cases)?;
-    // Only its steps would tell whether a case has nothing of the tier.
-    let mut any_tier = selection.clone();
-    any_tier.tier = Tier::Wording;
-    let placeholders = corpus.cases.iter().filter(|it| it.is_placeholder());
-    cases.extend(placeholders.filter(|it| any_tier.includes(it) && !selection.includes(it)));
-    // A case that is selected by id or by conformance level is inconclusive if it was not recorded. Other unrecorded cases
-    // are skipped.
-    if selection.ids.is_empty() && selection.level.is_none() {
-        cases.retain(|case| recording.case_ids().contains(&case.id));
-    }
+    let cases = cases_to_replay(&corpus, selection, &recording)?;
 
     let (started, options) = (Instant::now(), Options::new());
-    let mut progress = Progress::of(Some("cases"), cases.len(), &options);
+    let mut progress = Progress::of(true, cases.len(), &options);
     let replay = recording
         .replay(&cases, |run| progress.record_finished_case(run))
         .await;
@@ -59,9 +50,9 @@ pub async fn run(
     let corpus = &corpus;
     // The comparison with the model lists every failure again. That is the purpose of a recording only if it is of DynamoDB.
     let failures = replay.results.iter().filter(|run| run.failure.is_some());
-    let is_summed_up = output.has_expectations || failures.count() > FEW_CASES;
+    let is_summed_up = args.has_expectations() || failures.count() > FEW_CASES;
     match replay.text.split_once("\n\n") {
-        Some((origin, _)) if is_summed_up && !output.verbose && !replay.is_aws => print(&format!(
+        Some((origin, _)) if is_summed_up && !args.verbose && !replay.is_aws => print(&format!(
             "{origin}\n{} changed since the recording; --verbose compares it with the model.\n\n",
             counted(replay.changed.len(), "verdict")
         )),
@@ -82,36 +73,40 @@ pub async fn run(
         update_error = updated.map(|message| print(&message)).err();
     }
 
-    let info = args.run_info(
-        selection,
-        &expectation_file,
-        replay.target,
-        started.elapsed().as_secs_f64(),
-    );
-    let report = output.report(
-        corpus,
-        &replay.results,
-        &args.policy(corpus, &expectation_file, None),
-        info,
-    );
-    let inconclusive_reasons = [
-        (replay.unrecorded > 0).then(|| {
-            format!(
-                "the recording cannot decide {} of the cases",
-                replay.unrecorded
-            )
-        }),
-        selection
-            .level
-            .filter(|level| level.soak)
-            .map(|_| "the level needs a soak, which is not recorded".to_owned()),
-    ];
+    let took_s = started.elapsed().as_secs_f64();
+    let info = args.run_info(selection, &expectation_file, replay.target, took_s);
+    let policy = args.policy(corpus, &expectation_file, None);
+    let report = output.report(corpus, &replay.results, &policy, info);
     let mut evidence = args.evidence(selection, corpus, &report, &replay.results);
-    evidence.add_inconclusive(inconclusive_reasons.into_iter().flatten());
+    if let count @ 1.. = replay.unrecorded {
+        evidence.add_inconclusive([format!("the recording cannot decide {count} of the cases")]);
+    }
+    if selection.level.is_some_and(|level| level.soak) {
+        evidence.add_inconclusive(["the level needs a soak, which is not recorded".to_owned()]);
+    }
     let outcome = output.outcome(&report, evidence);
     output.print(&report, &outcome, corpus);
     output.write(&report, &outcome, corpus)?;
     print(&outcome.last_lines(columns()));
     update_error.map_or(Ok(()), Err)?;
     Ok(outcome.status)
+}
+
+fn cases_to_replay<'c>(
+    corpus: &'c Corpus,
+    selection: &Selection,
+    recording: &Recording,
+) -> Result<Vec<&'c Case>, CommandError> {
+    let mut cases = selection.apply(&corpus.cases)?;
+    // Only its steps would tell whether a case has nothing of the tier.
+    let mut any_tier = selection.clone();
+    any_tier.tier = Tier::Wording;
+    let placeholders = corpus.cases.iter().filter(|it| it.is_placeholder());
+    cases.extend(placeholders.filter(|it| any_tier.includes(it) && !selection.includes(it)));
+    // A case that is selected by id or by conformance level is inconclusive if it was not recorded. Other unrecorded cases
+    // are skipped.
+    if selection.ids.is_empty() && selection.level.is_none() {
+        cases.retain(|case| recording.case_ids().contains(&case.id));
+    }
+    Ok(cases)
 }

@@ -1,6 +1,6 @@
 //! Builds the command line that a report prints for rerunning a case.
 
-use std::path::PathBuf;
+use std::path::Path;
 
 use lookback_cases::finding::Tier;
 use lookback_command::{program, quote, relative};
@@ -27,6 +27,10 @@ pub fn stricter_command(args: &CheckArgs) -> String {
     with_profile(args, "smoke").replace(" --i-accept-costs", "")
 }
 
+fn path(path: &Path) -> String {
+    relative(path).display().to_string()
+}
+
 fn with_profile(args: &CheckArgs, name: &str) -> String {
     format!("{} --profile {name}", without_profile(args))
 }
@@ -41,11 +45,10 @@ fn without_profile(args: &CheckArgs) -> String {
     option("endpoint", at.endpoint.clone());
     option("start-cmd", args.start_cmd.clone());
     option("target", args.target.clone());
-    let path = |path: &PathBuf| relative(path).display().to_string();
-    option("expectations", args.expectations.as_ref().map(path));
+    option("expectations", args.expectations.as_deref().map(path));
     option("clock-url", at.clock_url.clone());
-    option("replay", args.replay.as_ref().map(path));
-    option("ca-bundle", at.ca_bundle.as_ref().map(path));
+    option("replay", args.replay.as_deref().map(path));
+    option("ca-bundle", at.ca_bundle.as_deref().map(path));
     if args.is_external() && !args.aws.aws {
         option("access-key", at.access_key_for_rerun().cloned());
     }
@@ -55,7 +58,7 @@ fn without_profile(args: &CheckArgs) -> String {
     let choices = args.choices.filter(|it| *it != ChoiceMode::Exact);
     option("choices", choices.map(|it| it.name().to_owned()));
     option("seed", args.seed.map(|seed| seed.to_string()));
-    option("corpus", args.corpus.as_ref().map(path));
+    option("corpus", args.corpus.as_deref().map(path));
     if at.endpoint.is_some() || args.start_cmd.is_some() {
         option("s3-endpoint", at.s3_endpoint.clone());
     }
@@ -76,7 +79,6 @@ fn without_profile(args: &CheckArgs) -> String {
 
 /// The command line that repeats a whole run beside a baseline.
 pub fn whole_command(args: &CheckArgs) -> String {
-    let path = |path: &PathBuf| relative(path).display().to_string();
     let options = [
         ("profile", vec![args.profile_name().to_owned()]),
         (
@@ -85,8 +87,11 @@ pub fn whole_command(args: &CheckArgs) -> String {
         ),
         ("case", args.cases.clone()),
         ("filter", args.filters.clone()),
-        ("case-file", args.case_files.iter().map(path).collect()),
-        ("failed", args.failed.iter().map(path).collect()),
+        (
+            "case-file",
+            args.case_files.iter().map(|it| path(it)).collect(),
+        ),
+        ("failed", args.failed.iter().map(|it| path(it)).collect()),
         ("jobs", args.jobs.iter().map(ToString::to_string).collect()),
     ];
     let options = options.iter().flat_map(|(name, values)| {
@@ -100,13 +105,14 @@ pub fn whole_command(args: &CheckArgs) -> String {
 /// For cases loaded from the user's files, makes the rerun command pass `--case-file`, which also
 /// selects the case.
 pub fn add_case_file_options(command: &str, case_files: &[OwnCaseFile], report: &mut Report) {
-    for OwnCaseFile { path, id, root } in case_files {
+    for OwnCaseFile {
+        path: file,
+        id,
+        root,
+    } in case_files
+    {
         // A file in a subfolder has its id only as a part of the folder that was given.
-        let file = quote(
-            &relative(root.as_ref().unwrap_or(path))
-                .display()
-                .to_string(),
-        );
+        let file = quote(&path(root.as_ref().unwrap_or(file)));
         let is_id_of_a_case_file = |id: &str| case_files.iter().any(|it| it.id == id);
         for case in &mut report.cases {
             if case.id == *id {

@@ -20,12 +20,15 @@ use super::{CaseSighting, Sources};
 const TITLE_MESSAGE_CHARS_MAX: usize = 120;
 /// How many further steps of its case an entry names.
 const STEPS_MAX: usize = 3;
+/// How many of the last lines that the service has printed an entry shows.
+const PRINTED_LINES_MAX: usize = 3;
 
 /// The name by which `--accept` covers all differences with the cause of this one.
 pub fn name_of_cause(corpus: &Corpus, sighting: &CaseSighting<'_>) -> Option<String> {
     Some(Example::of(corpus, sighting)?.cause().name())
 }
 
+/// A difference between the builds, with its case and the first thing that is wrong there.
 struct Example<'a> {
     sighting: &'a CaseSighting<'a>,
     case: &'a Case,
@@ -46,18 +49,13 @@ impl<'a> Example<'a> {
         let other = self.sighting.other;
         let exchange = other.run.trail.exchanges.get(&self.finding.step.position)?;
         let ((status, _), body) = (exchange.response.as_ref()?, exchange.json()?);
-        let message = body
-            .get("message")
-            .or(body.get("Message"))?
-            .as_str()
-            .map(str::to_owned);
+        let message = body.get("message").or(body.get("Message"))?.as_str()?;
         // A transaction that is cancelled for another reason has got past the check too.
-        let is_cancelled = self
-            .finding
-            .pointer()
-            .is_some_and(|it| it.starts_with("/CancellationReasons"))
+        let pointer = self.finding.pointer().unwrap_or_default();
+        let is_cancelled = pointer.starts_with("/CancellationReasons")
             && body.get("CancellationReasons").is_none();
-        message.filter(|_| *status == 400 && (self.finding.is_wrong_acceptance() || is_cancelled))
+        let has_passed_check = self.finding.is_wrong_acceptance() || is_cancelled;
+        (*status == 400 && has_passed_check).then(|| message.to_owned())
     }
 
     fn cause(&self) -> Cause {
@@ -82,16 +80,13 @@ impl<'a> Example<'a> {
                 self.finding.operation()
             ),
             // The baseline may have rejected the request for a wrong reason, which a title must not ask for.
-            _ => match self
-                .lost_check()
-                .filter(|_| self.sighting.standing == Standing::Better)
+            _ if self.sighting.standing == Standing::Better
+                && let Some(message) = self.lost_check() =>
             {
-                Some(message) => {
-                    let message = mask_volatile(&words::plain_names(&message));
-                    format!("{cause}: {}", shortened(&message, TITLE_MESSAGE_CHARS_MAX))
-                }
-                None => cause,
-            },
+                let message = mask_volatile(&words::plain_names(&message));
+                format!("{cause}: {}", shortened(&message, TITLE_MESSAGE_CHARS_MAX))
+            }
+            _ => cause,
         }
     }
 
@@ -122,14 +117,21 @@ impl<'a> Example<'a> {
 
     /// Less is more important.
     fn rank(&self) -> (Tier, bool) {
-        (
-            if self.sighting.is_crash() {
-                Tier::Data
-            } else {
-                self.sighting.difference.tier
-            },
-            self.finding.recovery_path().is_none(),
-        )
+        let tier = match self.sighting.is_crash() {
+            true => Tier::Data,
+            false => self.sighting.difference.tier,
+        };
+        (tier, self.finding.recovery_path().is_none())
+    }
+
+    /// The last lines that the service has printed, if it has answered with a server error.
+    fn printed(&self) -> Option<String> {
+        let first = self.sighting.wrong.run.failure.as_ref()?.first()?;
+        if first.step != self.finding.step || self.finding.got.reply()?.status < 500 {
+            return None;
+        }
+        let start = first.printed.len().saturating_sub(PRINTED_LINES_MAX);
+        Some(first.printed.get(start..)?.join("\n")).filter(|it| !it.is_empty())
     }
 
     /// Less is plainer.
@@ -156,12 +158,25 @@ fn add_cause(entry: &mut Entry, cause: &Cause, examples: &[Example<'_>]) {
         .iter()
         .any(|it| it.sighting.is_grave_and_uncompared());
     if entry.standing <= Standing::Undecided {
-        let earlier = entry.facts.extract_if(.., |it| it.0 == "accept").next();
-        let start = earlier.map_or("--accept ".to_owned(), |it| it.1 + ",");
-        entry
-            .facts
-            .push(("accept".to_owned(), start + &cause.name()));
+        let position = entry.facts.iter().position(|(label, _)| label == "accept");
+        let option = match position.map(|it| entry.facts.remove(it)) {
+            Some((_, earlier)) => format!("{earlier},{}", cause.name()),
+            None => format!("--accept {}", cause.name()),
+        };
+        entry.facts.push(("accept".to_owned(), option));
     }
+}
+
+/// The first steps at which `examples` show in the case `id`, with which they begin, one on each line.
+fn steps_in_case(examples: &[Example<'_>], id: &str) -> String {
+    let of_case = examples.iter().take_while(|it| it.case.id == id);
+    let mut steps = Vec::from_iter(of_case.map(|it| words::step(&it.finding)));
+    steps.dedup();
+    if let more @ 1.. = steps.len().saturating_sub(STEPS_MAX) {
+        steps.truncate(STEPS_MAX);
+        steps.push(format!("and {}", counted(more, "more step")));
+    }
+    steps.join("\n")
 }
 
 impl Sources<'_> {
@@ -181,82 +196,80 @@ impl Sources<'_> {
         }
         // A defect that depends on chance or on earlier work is proven in some cases, and left open in others.
         let mut undecided = groups.remove(&Standing::Undecided).unwrap_or_default();
-        let worse = groups
-            .get(&Standing::Worse)
-            .into_iter()
-            .flat_map(BTreeMap::keys);
-        let erratic =
-            BTreeSet::from_iter(worse.filter(|it| undecided.remove(it).is_some()).cloned());
-        groups.insert(Standing::Undecided, undecided);
-        let mut entries = Vec::<Entry>::new();
-        for (standing, causes) in groups {
-            let (mut causes, start) = (Vec::from_iter(causes), entries.len());
-            causes.sort_by_cached_key(|(_, examples)| examples.iter().map(Example::rank).min());
-            for (cause, mut examples) in causes {
-                examples.sort_by(|a, b| a.intricacy().cmp(&b.intricacy()));
-                let (ids, Some(first)) = (ids_of(&examples), examples.first()) else {
-                    continue;
-                };
-                // A cause that shows only where a more important one does, and first in the same case, is most likely a part of it.
-                let has_it = |it: &&mut Entry| {
-                    it.cases.first() == ids.first() && ids.iter().all(|id| it.cases.contains(id))
-                };
-                let is_own_rule = matches!(cause, Cause::Unchecked(_));
-                if let Some(whole) = entries
-                    .iter_mut()
-                    .skip(start)
-                    .find(has_it)
-                    .filter(|_| !is_own_rule)
-                {
-                    whole.facts.push(first.outline(&first.case.id));
-                    add_cause(whole, &cause, &examples);
-                    continue;
-                }
-                let mut entry = self.entry(Entry::new(standing, first.title()), &examples);
-                let mut titles = BTreeSet::from([first.title()]);
-                let others = examples.iter().filter(|it| titles.insert(it.title()));
-                entry
-                    .facts
-                    .extend(others.map(|it| it.outline(&first.case.id)));
-                let needs_all = |it: &Example<'_>| {
-                    self.suspects
-                        .trial()
-                        .needs_whole_run(&it.sighting.suspect())
-                };
-                if standing <= Standing::Undecided && (erratic.contains(&cause) || needs_all(first))
-                {
-                    entry.repeat = Some(command.to_owned());
-                    entry = entry.with(
-                        "note",
-                        "it does not show each time, so its case alone may pass",
-                    );
-                }
-                add_cause(&mut entry, &cause, &examples);
-                entries.push(self.listed(entry, ids));
+        let mut erratic = BTreeSet::new();
+        for (cause, _) in groups.get(&Standing::Worse).into_iter().flatten() {
+            if undecided.remove(cause).is_some() {
+                erratic.insert(cause.clone());
             }
+        }
+        groups.insert(Standing::Undecided, undecided);
+        let entries = groups.into_values();
+        entries
+            .flat_map(|causes| self.entries(causes, &erratic, command))
+            .collect()
+    }
+
+    /// The entries of causes with one standing, the most important first. `erratic` causes do not show each time.
+    fn entries(
+        &self,
+        causes: BTreeMap<Cause, Vec<Example<'_>>>,
+        erratic: &BTreeSet<Cause>,
+        command: &str,
+    ) -> Vec<Entry> {
+        let mut causes = Vec::from_iter(causes);
+        causes.sort_by_cached_key(|(_, examples)| examples.iter().map(Example::rank).min());
+        let mut entries = Vec::<Entry>::new();
+        for (cause, mut examples) in causes {
+            examples.sort_by(|a, b| a.intricacy().cmp(&b.intricacy()));
+            let Some(first) = examples.first() else {
+                continue;
+            };
+            let ids = ids_of(&examples);
+            // A cause that shows only where a more important one does, and first in the same case, is most likely a part of it.
+            let is_whole = |entry: &&mut Entry| {
+                entry.cases.first() == ids.first() && ids.iter().all(|id| entry.cases.contains(id))
+            };
+            let is_own_rule = matches!(cause, Cause::Unchecked(_));
+            if !is_own_rule && let Some(whole) = entries.iter_mut().find(is_whole) {
+                whole.facts.push(first.outline(&first.case.id));
+                add_cause(whole, &cause, &examples);
+                continue;
+            }
+            let mut entry = self.entry(first, &examples);
+            let mut titles = BTreeSet::from([first.title()]);
+            for other in examples.iter().filter(|it| titles.insert(it.title())) {
+                entry.facts.push(other.outline(&first.case.id));
+            }
+            let trial = self.suspects.trial();
+            let needs_whole_run = trial.needs_whole_run(&first.sighting.suspect());
+            let fails_gate = entry.standing <= Standing::Undecided;
+            if fails_gate && (erratic.contains(&cause) || needs_whole_run) {
+                entry.repeat = Some(command.to_owned());
+                let note = "it does not show each time, so its case alone may pass";
+                entry = entry.with("note", note);
+            }
+            add_cause(&mut entry, &cause, &examples);
+            entries.push(self.listed(entry, ids));
         }
         entries
     }
 
-    fn entry(&self, mut entry: Entry, examples: &[Example<'_>]) -> Entry {
-        let Some(
-            example @ Example {
-                sighting, finding, ..
-            },
-        ) = examples.first()
-        else {
-            return entry;
-        };
-        let [mut baseline, mut change] =
-            [sides::other, sides::wrong].map(|it| it(sighting, finding));
-        if entry.standing == Standing::Better {
+    /// The entry that tells `first`, the plainest of the `examples` of a cause.
+    fn entry(&self, first: &Example<'_>, examples: &[Example<'_>]) -> Entry {
+        let (sighting, finding) = (first.sighting, &first.finding);
+        let is_repair = sighting.standing == Standing::Better;
+        let mut entry = Entry::new(sighting.standing, first.title());
+        let mut baseline = sides::other(sighting, finding);
+        let mut change = sides::wrong(sighting, finding);
+        if is_repair {
             std::mem::swap(&mut baseline, &mut change);
         }
+        let expected = match finding.aspect {
+            Aspect::Aftermath => words::wanted(finding),
+            _ => story::expected(finding),
+        };
         entry.sides = Some(Sides {
-            expected: words::plain_names(&match finding.aspect {
-                Aspect::Aftermath => words::wanted(finding),
-                _ => story::expected(finding),
-            }),
+            expected: words::plain_names(&expected),
             baseline,
             change,
         });
@@ -265,58 +278,29 @@ impl Sources<'_> {
         if entry.title == mask_volatile(&words::cause(finding)) {
             entry.headline = Some(story::title(finding));
         }
-        let of_case = examples
-            .iter()
-            .take_while(|it| it.case.id == example.case.id);
-        let mut steps = Vec::from_iter(of_case.map(|it| words::step(&it.finding)));
-        steps.dedup();
-        if let Some(count @ 1..) = steps.len().checked_sub(STEPS_MAX) {
-            steps.splice(
-                STEPS_MAX..,
-                [format!("and {}", counted(count, "more step"))],
-            );
+        entry = entry.with("step", steps_in_case(examples, &first.case.id));
+        let rule = rule_of_finding(finding, &[first.case.clause()]);
+        if let Some(clause) = rule.and_then(|it| self.corpus.clauses.get(it)) {
+            entry = entry.with("clause", format!("{} ({})", clause.statement, clause.id));
         }
-        let rule = rule_of_finding(finding, &[example.case.clause()]);
-        let clause = rule.and_then(|it| self.corpus.clauses.get(it));
-        let request = sides::request(sighting, finding);
-        let run = &sighting.wrong.run;
-        let printed = run.failure.as_ref().and_then(|it| it.first());
-        let printed = printed.filter(|it| {
-            it.step == finding.step && finding.got.reply().is_some_and(|it| it.status >= 500)
-        });
-        let last_lines = |it: &Finding| {
-            it.printed
-                .split_at(it.printed.len().saturating_sub(3))
-                .1
-                .join("\n")
-        };
         // The insight may be about a defect that the other build has too.
         let is_alone = sighting.difference.other.is_none_or(|it| !it.is_wrong());
-        let why = words::insight(finding).filter(|_| is_alone && words::names_cause(finding));
+        if is_alone
+            && words::names_cause(finding)
+            && let Some(why) = words::insight(finding)
+        {
+            entry = entry.with("why", why);
+        }
+        if let Some(request) = sides::request(sighting, finding) {
+            entry = entry.with("request", request);
+        }
+        if let Some(printed) = first.printed() {
+            entry = entry.with("printed", printed);
+        }
         let (trial, suspect) = (self.suspects.trial(), sighting.suspect());
-        let facts = [
-            ("step", Some(steps.join("\n"))),
-            (
-                "clause",
-                clause.map(|it| format!("{} ({})", it.statement, it.id)),
-            ),
-            ("why", why),
-            ("request", request),
-            (
-                "printed",
-                printed.map(last_lines).filter(|it| !it.is_empty()),
-            ),
-            (
-                "evidence",
-                trial
-                    .has(&suspect)
-                    .then(|| trial.evidence(&suspect))
-                    .filter(|_| entry.standing != Standing::Better),
-            ),
-        ];
-        let facts = facts
-            .into_iter()
-            .filter_map(|(label, text)| Some((label, text?)));
-        facts.fold(entry, |entry, (label, text)| entry.with(label, text))
+        if trial.has(&suspect) && !is_repair {
+            entry = entry.with("evidence", trial.evidence(&suspect));
+        }
+        entry
     }
 }

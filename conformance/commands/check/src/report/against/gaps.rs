@@ -1,4 +1,5 @@
-//! The entries about what could not be compared.
+//! Words what two builds of a service could not be compared in: cases that the change has not finished, paths that the baseline has
+//! not tried, and steps that neither has reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,12 +7,12 @@ use lookback_cases::baseline::Examined;
 use lookback_cases::case::Case;
 use lookback_cases::finding::{RecoveryPath, mask_volatile};
 use lookback_cases::program::Action;
-use lookback_cases::run::Verdict;
 use lookback_command::counted;
 use lookback_engine::baseline::{RunPair, Suspect};
 use lookback_gate::baseline::{Entry, Standing};
 
 use super::Sources;
+use crate::report::CaseReport;
 use crate::report::paths::coverage::has_only_right_data;
 
 /// How many reasons the entry about unreached steps gives.
@@ -38,8 +39,7 @@ impl Sources<'_> {
         entries.extend(self.untried_paths());
 
         entries.extend(unreached(&cases));
-        let mut verdicts = self.report.cases.iter().map(|it| it.verdict);
-        if !verdicts.any(|it| matches!(it, Verdict::Pass | Verdict::Fail)) {
+        if !self.report.cases.iter().any(CaseReport::is_judged) {
             let entry = Entry::new(Standing::Undecided, "no case has passed or failed");
             entries.push(self.listed(entry, Vec::new()));
         }
@@ -57,12 +57,8 @@ impl Sources<'_> {
         let entries = groups.into_iter().map(|((standing, why), ids)| {
             let title = format!("the change has no verdict where the baseline has one: {why}");
             let mut entry = Entry::new(standing, title);
-            if let Some(suspect) = ids
-                .first()
-                .cloned()
-                .map(Suspect::EarlyEnd)
-                .filter(|it| trial.has(it))
-            {
+            let suspect = ids.first().cloned().map(Suspect::EarlyEnd);
+            if let Some(suspect) = suspect.filter(|it| trial.has(it)) {
                 entry.repeat = trial.needs_whole_run(&suspect).then(|| command.to_owned());
                 entry = entry.with("evidence", trial.evidence(&suspect));
             }

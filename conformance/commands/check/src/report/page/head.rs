@@ -44,50 +44,50 @@ pub fn header(
         } }
     };
     html! {
-           header {
-               h1 { (title(&target.name, &target.versions)) }
-               p.quiet {
-                   (report.profile) " profile, " (counted(figures.cases, "case")) " in " (format!("{:.0}", report.took_s.max(1.0))) " s"
-                   @if let Some(url) = &target.url { ", " (url) }
-                   ", " (report.tool)
-               }
-               @if report.promises.is_empty() { (what_comes_back(report, paths)) } @else { (crate::report::promises::section(report)) }
-               (lookback_reporting::story::section(&stories))
-    dl.figures {
-                   div {
-                       dt { "Result" }
-                       dd class=(style) { (label) }
-                       dd.about {
-                           (outcome.text)
-                           @if unexpected > 0 { p { button type="button" data-unexpected { "Show the unexpected cases" } } }
-                       }
-                   }
-                   div {
-                       dt { "Divergence" }
-                       dd { (percent(figures.divergence)) }
-                       dd.about {
-                           (figures.fail) " of " (counted(figures.specified, "specified case"))
-                           (if figures.fail == 1 { " fails" } else { " fail" })
-                           @if figures.fail > 0 { ": " (failure_counts_by_tier(report)) }
-                           @if figures.fail_weak > 0 { "; " (figures.fail_weak) " more on weak evidence" }
-                           (baseline_comparison(|it| it.divergence))
-                       }
-                   }
-                   div {
-                       dt { "Coverage of this run" }
-                       dd { (percent(figures.coverage)) }
-                       dd.about { (figures.attempted) " of the " (figures.specified) " selected cases attempted" (baseline_comparison(|it| it.coverage)) }
-                   }
-                   div hidden[matches!(gate, PageGate::Baseline(_))] {
-                       dt { "Since the baseline" }
-                       @match changes {
-                           Some(changes) => { (change_counts(changes, report)) }
-                           None => { dd.quiet { "–" } dd.about { code { "--baseline earlier.json" } " shows it" } }
-                       }
-                   }
-               }
-           }
-       }
+        header {
+            h1 { (title(&target.name, &target.versions)) }
+            p.quiet {
+                (report.profile) " profile, " (counted(figures.cases, "case")) " in " (format!("{:.0}", report.took_s.max(1.0))) " s"
+                @if let Some(url) = &target.url { ", " (url) }
+                ", " (report.tool)
+            }
+            @if report.promises.is_empty() { (what_comes_back(report, paths)) } @else { (crate::report::promises::section(report)) }
+            (lookback_reporting::story::section(&stories))
+            dl.figures {
+                div {
+                    dt { "Result" }
+                    dd class=(style) { (label) }
+                    dd.about {
+                        (outcome.text)
+                        @if unexpected > 0 { p { button type="button" data-unexpected { "Show the unexpected cases" } } }
+                    }
+                }
+                div {
+                    dt { "Divergence" }
+                    dd { (percent(figures.divergence)) }
+                    dd.about {
+                        (figures.fail) " of " (counted(figures.specified, "specified case"))
+                        (if figures.fail == 1 { " fails" } else { " fail" })
+                        @if figures.fail > 0 { ": " (failure_counts_by_tier(report)) }
+                        @if figures.fail_weak > 0 { "; " (figures.fail_weak) " more on weak evidence" }
+                        (baseline_comparison(|it| it.divergence))
+                    }
+                }
+                div {
+                    dt { "Coverage of this run" }
+                    dd { (percent(figures.coverage)) }
+                    dd.about { (figures.attempted) " of the " (figures.specified) " selected cases attempted" (baseline_comparison(|it| it.coverage)) }
+                }
+                div hidden[matches!(gate, PageGate::Baseline(_))] {
+                    dt { "Since the baseline" }
+                    @match changes {
+                        Some(changes) => { (change_counts(changes, report)) }
+                        None => { dd.quiet { "–" } dd.about { code { "--baseline earlier.json" } " shows it" } }
+                    }
+                }
+            }
+        }
+    }
 }
 
 /// The verdict of a run against expectations. The stories of what got worse follow.

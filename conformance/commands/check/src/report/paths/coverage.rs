@@ -50,9 +50,7 @@ pub fn has_only_right_data(corpus: &Corpus, report: &Report, path: RecoveryPath)
 }
 
 fn shows(corpus: &Corpus, case: &Case, run: &CaseReport, path: RecoveryPath) -> Shows {
-    let reason = run.reason.as_deref().unwrap_or_default();
-    let ending = CaseEnding::of_run(run.verdict, reason, run.failure.as_ref());
-    of_path(corpus, case, Some(path), &ending)
+    of_path(corpus, case, Some(path), &CaseEnding::of_run(run))
 }
 
 fn of_case(corpus: &Corpus, case: &Case, run: &CaseReport, path: RecoveryPath) -> Coverage {

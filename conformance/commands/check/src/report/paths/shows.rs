@@ -5,9 +5,8 @@ use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::KnownDifferences;
 use lookback_cases::expectations::known::Entry;
-use lookback_cases::finding::{
-    Blamed, Findings, Kind, RecoveryPath, StepId, StepKind, Tier, Verdict,
-};
+use lookback_cases::finding::{Blamed, Kind, RecoveryPath, StepId, StepKind, Tier, Verdict};
+use lookback_cases::run::CaseResult;
 use lookback_cases::verdict::reason::ReasonKind;
 
 /// What one case shows about the data of the live table, or of its recovery path.
@@ -39,11 +38,11 @@ pub(super) struct CaseEnding<'a> {
 }
 
 impl<'a> CaseEnding<'a> {
-    pub fn of_run(verdict: Verdict, reason: &'a str, failure: Option<&Findings>) -> Self {
+    pub fn of_run(run: &'a CaseResult) -> Self {
         Self {
-            verdict,
-            reason,
-            differences: failure.map(KnownDifferences::of),
+            verdict: run.verdict,
+            reason: run.reason.as_deref().unwrap_or_default(),
+            differences: run.failure.as_ref().map(KnownDifferences::of),
             has_evidence_of_blame: true,
         }
     }
@@ -165,30 +164,31 @@ pub(super) fn of_path(
     let unjudged = Vec::from_iter(unjudged.map(|it| RecoveryPath::of_comparison(case, &it.step)));
     let uncompared = Vec::from_iter(entries.iter().filter(|it| it.kind == Kind::NotCompared));
     if own.iter().any(|it| is_strong(it)) {
-        match own.iter().all(|it| it.kind == Kind::NotReturned) {
-            true => Shows::NoData,
-            false => Shows::WrongData,
-        }
-    } else if unjudged
+        let has_no_items = own.iter().all(|it| it.kind == Kind::NotReturned);
+        return if has_no_items {
+            Shows::NoData
+        } else {
+            Shows::WrongData
+        };
+    }
+    let may_be_own = |it: &Option<RecoveryPath>| it.is_none() || column.is_none() || *it == column;
+    if unjudged.iter().any(may_be_own) {
+        return Shows::Unjudged;
+    }
+    let has_other_loss = of_paths.next().is_some() || !unjudged.is_empty();
+    let has_crashed = entries
         .iter()
-        .any(|it| it.is_none() || column.is_none() || *it == column)
-    {
-        Shows::Unjudged
-    } else if of_paths.next().is_some() || !unjudged.is_empty() {
-        // Where everything was compared and only another path has lost items, the case speaks neither for nor against this one.
-        match own.is_empty() && uncompared.is_empty() {
-            true => Shows::NotRun,
-            false => Shows::NotCompared,
-        }
-    } else if entries
-        .iter()
-        .any(|it| matches!(it.step.kind, StepKind::Crash(_)))
-    {
+        .any(|it| matches!(it.step.kind, StepKind::Crash(_)));
+    let is_unsupported = |it: &&Entry| it.kind == Kind::EarlyEnd(Verdict::Unsupported);
+    if has_other_loss && own.is_empty() && uncompared.is_empty() {
+        // Everything was compared and only another path has lost items, so the case speaks neither for nor against this one.
+        Shows::NotRun
+    } else if has_other_loss || has_crashed {
         // A crash takes the place of all other findings.
         Shows::NotCompared
     } else if uncompared.is_empty() {
         Shows::RightData
-    } else if (entries.iter()).any(|it| it.kind == Kind::EarlyEnd(Verdict::Unsupported)) {
+    } else if entries.iter().any(is_unsupported) {
         Shows::NotOffered
     } else if uncompared.iter().all(|it| it.blamed.is_live_table()) {
         Shows::NotRun
@@ -215,7 +215,7 @@ pub(super) fn against_path(
 
 #[cfg(test)]
 mod tests {
-    use lookback_cases::finding::{Finding, Got, Place, Wanted};
+    use lookback_cases::finding::{Finding, Findings, Got, Place, Wanted};
 
     use super::*;
 
@@ -237,7 +237,9 @@ mod tests {
             Got::NoResponse { has_crashed: true },
         );
         let findings = Findings(vec![crash]).in_step(&step);
-        let ending = CaseEnding::of_run(Verdict::Fail, "", Some(&findings));
+        let mut run = CaseResult::new("", Verdict::Fail, None);
+        run.failure = Some(findings);
+        let ending = CaseEnding::of_run(&run);
         let shows = of_path(
             corpus,
             case.unwrap(),

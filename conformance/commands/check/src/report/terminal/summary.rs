@@ -137,7 +137,7 @@ fn write_second_runs(lines: &mut Lines, report: &Report) {
 
 /// Writes what a gate lets pass: known wrong data, and the verdicts that do not count.
 fn write_tolerated(lines: &mut Lines, report: &Report, paths: Option<&Row>) {
-    let cells = paths.into_iter().flat_map(Row::cells);
+    let cells = paths.into_iter().flat_map(|it| &it.cells);
     let wrong = cells.filter(|cell| cell.has_wrong_data());
     lines.line(
         "wrong data",
@@ -150,6 +150,20 @@ fn write_tolerated(lines: &mut Lines, report: &Report, paths: Option<&Row>) {
     let weak = some_of(weak.map(|case| case.id.as_str()));
     if !weak.is_empty() {
         lines.line("weak fail", &format!("{weak}; --strict counts them"));
+    }
+}
+
+fn write_leftovers(lines: &mut Lines, report: &Report, verbose: bool) {
+    let leftovers = Vec::from_iter(report.cases.iter().flat_map(|it| &it.leftovers));
+    let resources = match leftovers.len() {
+        0 => return,
+        1 => "1 table or backup".to_owned(),
+        count => format!("{count} tables or backups"),
+    };
+    lines.line("left over", &format!("{resources} could not be deleted:"));
+    match verbose {
+        true => leftovers.iter().for_each(|it| lines.line("", it)),
+        false => lines.line("", &some_of(leftovers.iter().map(|it| it.as_str()))),
     }
 }
 
@@ -186,18 +200,7 @@ pub(super) fn render(
         };
         lines.line("pending", &format!("{state}: neither pass nor fail"));
     }
-    let leftovers: Vec<&String> = report.cases.iter().flat_map(|it| &it.leftovers).collect();
-    if !leftovers.is_empty() {
-        let resources = match leftovers.len() {
-            1 => "1 table or backup".to_owned(),
-            count => format!("{count} tables or backups"),
-        };
-        lines.line("left over", &format!("{resources} could not be deleted:"));
-        match layout.verbose {
-            true => leftovers.iter().for_each(|it| lines.line("", it)),
-            false => lines.line("", &some_of(leftovers.iter().map(|it| it.as_str()))),
-        }
-    }
+    write_leftovers(&mut lines, report, layout.verbose);
     write_second_runs(&mut lines, report);
     let new = report.cases.iter().filter(|case| case.is_new());
     let new = some_of(new.map(|case| case.id.as_str()));

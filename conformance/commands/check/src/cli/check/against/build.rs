@@ -1,19 +1,22 @@
-//! Runs cases on one of the two builds of a gate.
+//! Runs cases on one of the two builds that `check` compares. A *turn* repeats a few cases in which the builds have differed.
 
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::run::{CaseResult, Options, Policy, Shared};
+use lookback_cases::run::{CaseResult, Shared};
 use lookback_command::{CommandError, listen};
+use lookback_engine::RerunPolicy;
+use lookback_engine::pool::core_count;
 use lookback_launch::started::{Instance, Launcher};
 use lookback_reporting::incidents::IncidentLog;
 use lookback_service::setup::TargetSetup;
 use tokio::sync::Semaphore;
 
+use crate::check::Sparing;
 use crate::cli::args::CheckArgs;
-use crate::cli::check::execute::Watch;
+use crate::cli::check::execute::Steering;
 use crate::cli::check::{Check, execute};
 use crate::cli::progress::Progress;
 
@@ -31,7 +34,7 @@ pub struct Build<'a> {
     /// Whether a process for a repetition has not started.
     pub has_failed_start: Cell<bool>,
     pub is_interrupted: Cell<bool>,
-    /// See [`Policy::spares_blame`].
+    /// Whether cases leave out the further attempts that only say whose fault wrong items are.
     pub spares_blame: Cell<bool>,
 }
 
@@ -45,22 +48,21 @@ impl<'a> Build<'a> {
             .set_up_target(check.declared_unsupported.needs(), incidents)
             .await?;
         setup.check_shared_clock(&args.at).await?;
-        let core_count = std::thread::available_parallelism().map_or(1, usize::from);
         Ok(Self {
-            learnt: args.options_without_reruns(check.corpus, &setup)?.shared,
+            learnt: args.separate_options(check.corpus, &setup)?.shared,
             args,
             corpus: check.corpus,
             setup,
             has_failed_start: Cell::new(false),
             spares: RefCell::default(),
-            starts: Semaphore::new(core_count.div_ceil(2)),
+            starts: Semaphore::new(core_count().div_ceil(2)),
             is_interrupted: Cell::new(false),
             spares_blame: Cell::new(true),
         })
     }
 
     fn launcher(&self) -> Option<&Launcher> {
-        self.setup.started.as_ref().map(|it| &it.0)
+        self.setup.started.as_ref().map(|(launcher, _)| launcher)
     }
 
     /// How many turns can run side by side.
@@ -89,14 +91,9 @@ impl<'a> Build<'a> {
         cases: &[&Case],
         shows_progress: bool,
     ) -> Result<Vec<CaseResult>, CommandError> {
-        self.run(
-            &self.args,
-            &self.setup,
-            cases,
-            Some(&self.learnt),
-            shows_progress,
-        )
-        .await
+        let learnt = Some(&self.learnt);
+        self.run(&self.args, &self.setup, cases, learnt, shows_progress)
+            .await
     }
 
     /// Runs all cases again, exactly as the first time.
@@ -152,21 +149,22 @@ impl<'a> Build<'a> {
         shared: Option<&Arc<Shared>>,
         shows_progress: bool,
     ) -> Result<Vec<CaseResult>, CommandError> {
-        let options = args.options_without_reruns(self.corpus, setup)?;
-        let options = Options {
-            shared: shared.cloned().unwrap_or(options.shared),
-            policy: Policy {
-                spares_blame: self.spares_blame.get(),
-                ..options.policy
+        let mut options = args.separate_options(self.corpus, setup)?;
+        options.shared = shared.cloned().unwrap_or(options.shared);
+        options.policy.spares_blame = self.spares_blame.get();
+        let steering = Steering {
+            progress: Progress::of(shows_progress, cases.len(), &options),
+            // Any other second run would hide from the comparison what strikes by chance.
+            reruns: RerunPolicy {
+                doubts_clock: true,
+                isolates_crashes: true,
+                ..RerunPolicy::default()
             },
-            ..options
+            sparing: Sparing::default(),
         };
-        let progress = Progress::of(shows_progress.then_some("cases"), cases.len(), &options);
-        let (watch, signals) = (Watch::of(progress), (listen()?, listen()?));
-        let (results, completion) = Box::pin(execute::run_cases(
-            args, setup, cases, &options, watch, signals,
-        ))
-        .await?;
+        let signals = (listen()?, listen()?);
+        let run = execute::run_cases(args, setup, cases, &options, steering, signals);
+        let (results, completion) = Box::pin(run).await?;
         self.is_interrupted
             .update(|it| it || completion.interrupted);
         if let Some((_, instance)) = &setup.started {

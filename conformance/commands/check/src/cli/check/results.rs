@@ -1,0 +1,154 @@
+//! Sets up the run of `check` on one service: which cases run, what is recorded, and what may run again.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
+
+use lookback_cases::recording::Recorder;
+use lookback_cases::resume::invocation;
+use lookback_cases::run::{CaseResult, Options, Shared};
+use lookback_command::{CommandError, Signals, print_diagnostic};
+use lookback_engine::RerunPolicy;
+use lookback_service::owned::Completion;
+use lookback_service::setup::TargetSetup;
+
+use super::disagreement::{self, SpareRecording};
+use super::execute::{self, Steering};
+use super::{Check, clock};
+use crate::check::{PathQuestion, Sparing};
+use crate::cli::profile::Profile;
+use crate::cli::progress::Progress;
+use crate::report::paths::TableOfPaths;
+
+/// What running the cases has yielded.
+pub(super) struct Results {
+    pub runs: Vec<CaseResult>,
+    /// The number of cases that this invocation has run.
+    pub case_count: usize,
+    pub completion: Completion,
+    pub options: Options,
+    pub recorder: Option<Arc<Recorder>>,
+    pub took_s: f64,
+    /// What to do if DynamoDB has failed a case.
+    pub advice: String,
+}
+
+impl Check<'_> {
+    /// Runs the cases for which the target's clock leaves time, and cleans up.
+    pub(super) async fn run_cases(
+        &mut self,
+        setup: &TargetSetup,
+        signals: (Signals, Signals),
+    ) -> Result<Results, CommandError> {
+        let (args, target) = (self.args, setup.target());
+        let mut options = args.run_options(self.resume_store.clone());
+        let mut cases = self.cases.clone();
+        if let Some(store) = &self.resume_store {
+            invocation::prepare(store, &*target, &options, &cases, print_diagnostic).await?;
+        } else {
+            let has_clock = setup.description.movable_clock;
+            let expectations = self.expectation_file.expectations();
+            self.selection.drop_slow_cases(&mut cases, |case| {
+                args.has_time_for(case, has_clock)
+                    && (has_clock || clock::is_comparable(args, case, expectations))
+            })?;
+        }
+
+        let account = &setup.account_description;
+        let create =
+            |path| Recorder::create(path, &*target, &cases, &options, &args.lacks, account);
+        let recorder = args.record.as_deref().map(create).transpose()?;
+        let spare = (args.aws.aws && recorder.is_none()).then(SpareRecording::new);
+        // Nobody has asked for this recording, so a run does without it if it must.
+        let spare_recorder = spare.as_ref().and_then(|it| create(&it.0).ok());
+        let spare = spare.filter(|_| spare_recorder.is_some());
+
+        let mut shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
+        shared.service_ends_with_run = setup.started.is_some();
+        shared.incidents = self.incidents.clone();
+        options.shared = Arc::new(shared.with_recorder(recorder.clone().or(spare_recorder)));
+        options.policy.skips_real_timers = self.selection.smoke.is_some();
+        options.policy.repeats_unexplained_loss = self.is_first_look();
+
+        let (reruns, table) = (self.rerun_policy(setup), TableOfPaths(self.corpus));
+        let started = Instant::now();
+        let steering = Steering {
+            progress: Progress::of(true, cases.len(), &options).hinting(reruns.clone()),
+            reruns,
+            sparing: Sparing {
+                question: self.is_first_look().then_some(&table as &dyn PathQuestion),
+                replacements: self.replacements(),
+            },
+        };
+        let (mut runs, completion) =
+            execute::run_cases(args, setup, &cases, &options, steering, signals).await?;
+        let took_s = started.elapsed().as_secs_f64();
+        let advice = disagreement::advice(args, &runs, spare);
+        if let Some(store) = &self.resume_store {
+            runs = invocation::with_earlier_results(store, runs);
+        }
+        Ok(Results {
+            runs,
+            case_count: cases.len(),
+            completion,
+            options,
+            recorder,
+            took_s,
+            advice,
+        })
+    }
+
+    /// Whether the run only has to say which recovery paths work. Expectations and recordings are about every case.
+    fn is_first_look(&self) -> bool {
+        let is_about_every_case = self.args.has_expectations() || self.args.record.is_some();
+        self.selection.smoke.is_some() && !is_about_every_case
+    }
+
+    fn rerun_policy(&self, setup: &TargetSetup) -> RerunPolicy {
+        let args = self.args;
+        let policy = args.policy(self.corpus, &self.expectation_file, Some(setup));
+        // In a first look, a case that has had a process to itself needs no explanation.
+        let runs_alone = setup.description.movable_clock && setup.started.is_some();
+        let needs_explanations = !(self.is_first_look() && runs_alone);
+        RerunPolicy {
+            expectations: needs_explanations.then(|| Arc::new(policy)),
+            doubts_clock: true,
+            isolates_crashes: true,
+            repeats_lost_connections: true,
+            // More runs would cost money or days, or be missing from the recording.
+            repeats_often: !args.aws.aws && args.resume.is_none() && args.record.is_none(),
+        }
+    }
+
+    /// The cases that this run may leave out, each with those that replace it. Expectations hold a case to its verdict, and
+    /// the quick profile has time for every case with little data.
+    fn replacements(&self) -> BTreeMap<String, Vec<String>> {
+        let may_leave_out = self.args.profile != Profile::Full
+            && self.selection.ids.is_empty()
+            && !self.selection.is_of_promises
+            && self.args.record.is_none();
+        let file = self.expectation_file.expectations();
+        let is_costly = |id: &String| {
+            let mut cases = self.cases.iter();
+            self.args.is_smoke() || cases.any(|it| it.id == *id && it.has_bulk_data())
+        };
+        let mut replacements = self.corpus.replacements();
+        let is_listed = |id: &String| {
+            file.is_some_and(|it| it.ran.contains_key(id) || it.expectations.contains_key(id))
+        };
+        replacements.retain(|id, _| may_leave_out && is_costly(id) && !is_listed(id));
+        replacements
+    }
+
+    /// How many cases have not run because their replacements found every item right.
+    pub(super) fn replaced_count(&self, runs: &[CaseResult]) -> usize {
+        let run = |id: &String| runs.iter().find(|it| it.id == *id);
+        let is_right = |id| run(id).is_some_and(CaseResult::has_only_right_items);
+        let replacements = self.replacements();
+        let replaced = self.cases.iter().filter(|case| {
+            let ids = replacements.get(&case.id);
+            run(&case.id).is_none() && ids.is_some_and(|it| it.iter().all(is_right))
+        });
+        replaced.count()
+    }
+}
