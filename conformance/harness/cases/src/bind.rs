@@ -49,7 +49,6 @@ pub struct Bindings {
 }
 
 impl Bindings {
-    /// Creates empty bindings.
     pub fn new() -> Self {
         Self::default()
     }
@@ -98,25 +97,16 @@ impl Bindings {
     }
 
     /// Substitutes every `${name}`. A text that is exactly one `${name}` becomes the bound value, with its own type.
-    ///
-    /// # Errors
-    /// A name is not bound.
     pub fn text(&self, text: &str) -> Result<Value, BindError> {
         Substitution::new(self).text(text)
     }
 
     /// Like [`Bindings::text`], but formats a result that is not a string as JSON text.
-    ///
-    /// # Errors
-    /// A name is not bound.
     pub fn string(&self, text: &str) -> Result<String, BindError> {
         Substitution::new(self).string(text)
     }
 
     /// Substitutes names in every string of a value, including object keys.
-    ///
-    /// # Errors
-    /// A name is not bound.
     pub fn value(&self, value: &Value) -> Result<Value, BindError> {
         Substitution::new(self).value(value)
     }
@@ -156,11 +146,18 @@ mod tests {
     }
 
     #[test]
-    fn a_lone_placeholder_keeps_the_type_of_its_value() {
-        assert_eq!(
-            bindings().text("${created}").unwrap(),
-            json!(1_700_000_000.5)
-        );
+    fn a_lone_placeholder_keeps_its_type_and_any_other_becomes_text() {
+        let backup = "arn:aws:dynamodb:us-east-1:1:table/lb-1-music/backup/x";
+        for (text, value) in [
+            ("${created}", json!(1_700_000_000.5)),
+            ("at ${created}!", json!("at 1700000000.5!")),
+            ("${music.arn}/backup/x", json!(backup)),
+            ("a${repeat:xy:3}", json!("axyxyxy")),
+            ("${repeat:::2}", json!("::")),
+            ("${base64:hi}", json!("aGk=")),
+        ] {
+            assert_eq!(bindings().text(text), Ok(value));
+        }
     }
 
     #[test]
@@ -173,38 +170,12 @@ mod tests {
     }
 
     #[test]
-    fn an_embedded_placeholder_is_formatted_as_text() {
-        assert_eq!(
-            bindings().text("at ${created}!").unwrap(),
-            json!("at 1700000000.5!")
-        );
-        assert_eq!(
-            bindings()
-                .text("${music.arn}/backup/x")
-                .unwrap()
-                .as_str()
-                .unwrap()
-                .len(),
-            54
-        );
-    }
-
-    #[test]
     fn placeholders_in_object_keys_are_substituted() {
         let value = json!({ "RequestItems": { "${music}": [] } });
         assert_eq!(
             bindings().value(&value).unwrap(),
             json!({ "RequestItems": { "lb-1-music": [] } })
         );
-    }
-
-    #[test]
-    fn repeat_placeholder_repeats_its_text() {
-        assert_eq!(
-            bindings().text("a${repeat:xy:3}").unwrap(),
-            json!("axyxyxy")
-        );
-        assert_eq!(bindings().text("${repeat:::2}").unwrap(), json!("::"));
     }
 
     #[test]
@@ -233,11 +204,6 @@ mod tests {
             };
             assert_eq!(error, Exceeded::Limit(limit).into(), "{next}");
         }
-    }
-
-    #[test]
-    fn base64_placeholder_encodes_its_text() {
-        assert_eq!(bindings().text("${base64:hi}").unwrap(), json!("aGk="));
     }
 
     #[test]

@@ -139,19 +139,50 @@ impl Corpus {
                 corpus.records.insert(record.id.clone(), record);
             }
         }
-        (corpus.cases, corpus.unloaded) = load_cases(source, is_selected)?;
+        corpus.load_cases(source, is_selected)?;
         Ok(corpus)
+    }
+
+    fn load_cases(
+        &mut self,
+        source: &Source,
+        is_selected: &dyn Fn(&str) -> bool,
+    ) -> Result<(), CorpusError> {
+        let mut index = CaseIndex::built_in();
+        let mut errors = Vec::new();
+        for (path, text) in source.files("cases")? {
+            let id = path.trim_start_matches("cases/").trim_end_matches(".json");
+            let file = || source.display(&path);
+            let cases = match index.take(&path, &text) {
+                None => load::parse_all(id, &file(), &text),
+                Some(summaries) => {
+                    let (selected, others): (Vec<_>, Vec<_>) =
+                        summaries.into_iter().partition(|it| is_selected(&it.id));
+                    self.unloaded.extend(others);
+                    if selected.is_empty() {
+                        continue;
+                    }
+                    // The test of the index has validated this text.
+                    load::read(id, &file(), &text, load::Validation::Types, is_selected)
+                }
+            };
+            match cases {
+                Ok(cases) => self.cases.extend(cases),
+                Err(error) => errors.push(*error),
+            }
+        }
+        if !errors.is_empty() {
+            return Err(CorpusError::Cases(errors));
+        }
+        self.cases.sort_by(|one, other| one.id.cmp(&other.id));
+        Ok(())
     }
 
     /// A corpus with the same evidence, and only some of the cases.
     pub fn part(&self, is_kept: impl Fn(&Case) -> bool) -> Self {
+        let kept = self.cases.iter().filter(|it| is_kept(it));
         Self {
-            cases: self
-                .cases
-                .iter()
-                .filter(|it| is_kept(it))
-                .cloned()
-                .collect(),
+            cases: kept.cloned().collect(),
             clauses: self.clauses.clone(),
             records: self.records.clone(),
             not_followed: self.not_followed.clone(),
@@ -191,41 +222,6 @@ impl Corpus {
     pub fn is_verified_by_aws(&self, case: &Case) -> bool {
         let mut records = case.records.iter().filter_map(|id| self.records.get(id));
         records.any(Record::is_verified_by_aws)
-    }
-}
-
-fn load_cases(
-    source: &Source,
-    is_selected: &dyn Fn(&str) -> bool,
-) -> Result<(Vec<Case>, Vec<CaseSummary>), CorpusError> {
-    let mut index = CaseIndex::built_in();
-    let (mut cases, mut unloaded, mut errors) = (Vec::new(), Vec::new(), Vec::new());
-    for (path, text) in source.files("cases")? {
-        let summaries = index.take(&path, &text);
-        let is_indexed = summaries.is_some();
-        let is_needed = !is_indexed || summaries.iter().flatten().any(|it| is_selected(&it.id));
-        let summaries = summaries.into_iter().flatten();
-        unloaded.extend(summaries.filter(|it| !is_selected(&it.id)));
-        if !is_needed {
-            continue;
-        }
-        // The test of the index has validated this text.
-        let validation = match is_indexed {
-            true => load::Validation::Types,
-            false => load::Validation::Full,
-        };
-        let is_wanted = |id: &str| !is_indexed || is_selected(id);
-        let id = path.trim_start_matches("cases/").trim_end_matches(".json");
-        match load::read(id, &source.display(&path), &text, validation, &is_wanted) {
-            Ok(parsed) => cases.extend(parsed),
-            Err(error) => errors.push(*error),
-        }
-    }
-    cases.sort_by(|a: &Case, b| a.id.cmp(&b.id));
-    if errors.is_empty() {
-        Ok((cases, unloaded))
-    } else {
-        Err(CorpusError::Cases(errors))
     }
 }
 

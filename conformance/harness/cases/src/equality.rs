@@ -63,16 +63,12 @@ const SEARCHED_MAX: usize = 200;
 fn remove_identical(expected: &mut Vec<Value>, found: &mut Vec<Value>) {
     let mut by_text = BTreeMap::<_, Vec<_>>::new();
     for element in found.drain(..) {
-        by_text
-            .entry(element.to_string())
-            .or_default()
-            .push(element);
+        let same = by_text.entry(element.to_string()).or_default();
+        same.push(element);
     }
-    expected.retain(|it| {
-        by_text
-            .get_mut(&it.to_string())
-            .and_then(Vec::pop)
-            .is_none()
+    expected.retain(|element| {
+        let same = by_text.get_mut(&element.to_string());
+        same.and_then(Vec::pop).is_none()
     });
     found.extend(by_text.into_values().flatten());
 }
@@ -120,15 +116,13 @@ pub fn has(expected: &Value, item: &Value) -> bool {
 
 /// A form in which equal items are the same.
 pub(crate) fn canonical_item(item: &Value) -> Canonical {
-    match item.as_object() {
-        Some(fields) => Canonical::Map(
-            fields
-                .iter()
-                .map(|(name, it)| (name.clone(), canonical(it)))
-                .collect(),
-        ),
-        None => Canonical::Other(item.to_string()),
-    }
+    let Some(fields) = item.as_object() else {
+        return Canonical::Other(item.to_string());
+    };
+    let attributes = fields
+        .iter()
+        .map(|(name, it)| (name.clone(), canonical(it)));
+    Canonical::Map(attributes.collect())
 }
 
 /// [`canonical_item`] of these attributes alone. `None` if there are none, or the item lacks one.
@@ -178,36 +172,25 @@ mod tests {
     use crate::pattern::item::differs;
 
     #[test]
-    fn numbers_are_equal_by_value() {
+    fn numbers_are_equal_by_value_and_sets_in_any_order() {
         assert!(equal(&json!({ "N": "1.50" }), &json!({ "N": "15e-1" })));
-        assert!(!equal(&json!({ "N": "1.5" }), &json!({ "N": "1.51" })));
+        let sets = [["1", "2.0"], ["2", "1.0"]].map(|it| json!({ "NS": it }));
+        assert!(equal(&sets[0], &sets[1]));
     }
 
     #[test]
-    fn sets_have_no_order() {
-        assert!(equal(
-            &json!({ "NS": ["1", "2.0"] }),
-            &json!({ "NS": ["2", "1.0"] })
-        ));
-        assert!(!equal(
-            &json!({ "SS": ["a"] }),
-            &json!({ "SS": ["a", "b"] })
-        ));
-    }
-
-    #[test]
-    fn lists_have_an_order() {
-        assert!(!equal(
-            &json!({ "L": [{ "S": "a" }, { "S": "b" }] }),
-            &json!({ "L": [{ "S": "b" }, { "S": "a" }] })
-        ));
-    }
-
-    #[test]
-    fn types_are_distinguished() {
-        assert!(!equal(&json!({ "S": "1" }), &json!({ "N": "1" })));
-        assert!(!equal(&json!({ "S": "AA==" }), &json!({ "B": "AA==" })));
-        assert!(!equal(&json!({ "SS": ["1"] }), &json!({ "NS": ["1"] })));
+    fn another_value_type_or_order_of_a_list_makes_a_difference() {
+        let [a, b] = ["a", "b"].map(|it| json!({ "S": it }));
+        for (one, other) in [
+            (json!({ "N": "1.5" }), json!({ "N": "1.51" })),
+            (json!({ "SS": ["a"] }), json!({ "SS": ["a", "b"] })),
+            (json!({ "L": [a, b] }), json!({ "L": [b, a] })),
+            (json!({ "S": "1" }), json!({ "N": "1" })),
+            (json!({ "S": "AA==" }), json!({ "B": "AA==" })),
+            (json!({ "SS": ["1"] }), json!({ "NS": ["1"] })),
+        ] {
+            assert!(!equal(&one, &other), "{one} {other}");
+        }
     }
 
     #[test]

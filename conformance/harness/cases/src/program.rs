@@ -21,13 +21,14 @@ use serde_json::{Value, json};
 
 use crate::case::fault::Fault;
 use crate::case::{TableSpec, generated};
+use crate::json::Json;
 use crate::margins::{EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S};
 pub use action::{Action, Call, Each, Group, Overlap, Restart, Round};
 pub use circumstances::{Circumstances, DAY_S};
 pub use kind::Kind;
 pub(crate) use templates::Templates;
 
-/// The fields that a case file has too mean the same.
+/// The steps of a case, and what they need. A field that a case file also has means the same as there (`docs/cases.md`).
 #[derive(Clone, Debug, Default)]
 pub struct Program {
     pub id: String,
@@ -69,16 +70,13 @@ fn waits_s(steps: &[Action], lag_s: f64) -> f64 {
 fn datasets(steps: &[Action]) -> Vec<Dataset> {
     let parsed = |it: &Value| it.get("kind").and_then(|_| generated::dataset(it).ok());
     let of_steps = steps.iter().flat_map(|step| match step {
-        Action::Round(it) => Vec::from_iter(parsed(&it.input.data)),
-        Action::Let(it) => it.values.values().filter_map(parsed).collect(),
-        Action::Each(it) => {
-            let own = it.each.values().flatten().filter_map(parsed);
-            own.chain(datasets(&it.steps)).collect()
+        Action::Round(round) => Vec::from_iter(parsed(&round.input.data)),
+        Action::Let(step) => step.values.values().filter_map(parsed).collect(),
+        Action::Each(step) => {
+            let own = step.each.values().flatten().filter_map(parsed);
+            own.chain(datasets(&step.steps)).collect()
         }
-        step => Vec::from_iter(
-            step.data_reference()
-                .and_then(|it| parsed(it.get("$data")?)),
-        ),
+        step => Vec::from_iter(step.data_reference().and_then(|it| parsed(it.at("$data")))),
     });
     of_steps.collect()
 }
@@ -94,7 +92,7 @@ impl Program {
         self.takes_detours && !self.kind.is_fixed()
     }
 
-    /// Also those in loops.
+    /// Its calls, with those in loops.
     pub fn calls(&self) -> impl Iterator<Item = &Call> {
         flattened(&self.steps).into_iter().filter_map(Action::call)
     }
@@ -117,8 +115,11 @@ impl Program {
         let mut end = 0;
         let runs = self.steps.chunk_by(|one, next| one.group() == next.group());
         runs.filter_map(move |steps| {
+            let first = end;
             end += steps.len();
-            Some((end - steps.len(), steps.get(1)?.group()?.overlap, steps))
+            // A call that an edit has left alone in its group overlaps with nothing.
+            let second = steps.get(1)?;
+            Some((first, second.group()?.overlap, steps))
         })
     }
 
@@ -155,9 +156,9 @@ impl Program {
     /// The definitions of the tables that it prepares, creates or imports, in the form of a CreateTable request.
     pub(crate) fn table_definitions(&self) -> Vec<Value> {
         let prepared = self.tables.iter().map(|(name, it)| it.create_body(name));
-        let created = self.calls().filter_map(|it| match it.call.as_str() {
-            "CreateTable" => Some(&it.input),
-            _ => it.input.get("TableCreationParameters"),
+        let created = self.calls().filter_map(|call| match call.call.as_str() {
+            "CreateTable" => Some(&call.input),
+            _ => call.input.get("TableCreationParameters"),
         });
         prepared.chain(created.cloned()).collect()
     }

@@ -39,7 +39,8 @@ pub fn metered_model(estimate: &Estimate) -> Arc<dyn Target> {
 
 /// Estimates the cost of running `cases` to their end on a service that lacks the `unsupported` capabilities.
 ///
-/// # Errors The model did not respond to a request.
+/// # Errors
+/// The model did not respond to a request.
 pub async fn estimate_cases(
     cases: impl IntoIterator<Item = &Case>,
     unsupported: UnsupportedCapabilities,
@@ -65,12 +66,32 @@ pub async fn add_soak_cost(
     clients: u32,
     seconds: f64,
 ) {
-    let (traffic, sample) = (
-        Traffic::new(seed, profile, "lb-plan")
-            .with_hard_values()
-            .with_hard_keys(),
-        Estimate::default(),
-    );
+    let traffic = Traffic::new(seed, profile, "lb-plan");
+    let (sample, sample_us) = sample_of(&traffic.with_hard_values().with_hard_keys()).await;
+    let clients_us = f64::from(clients) * seconds * 1e6;
+    estimate.add_sample(&sample, clients_us / sample_us as f64);
+    // The mean pause between two admin operations (backups, restores and so on), which the profile lists in `deeds`.
+    let (pause_us_min, pause_us_max) = profile.deed_pause_us;
+    let pause_us = u64::midpoint(pause_us_min, pause_us_max).max(CALL_US);
+    let admin_operations = match profile.deeds.is_empty() {
+        true => 0.0,
+        false => seconds * 1e6 / pause_us as f64,
+    };
+    // After the load, its last instant becomes restorable. Then come the restores in progress, and those of the final checks.
+    let final_restores = (profile.tables.len() + FINAL_CHECKS) as f64;
+    let after_s = LAG_WAIT_S + (final_restores + 1.0) * RESTORE_US as f64 / 1e6;
+    let restores = admin_operations + final_restores;
+    let polls = restores * RESTORE_US as f64 / 1e6;
+    let duration = Duration::try_from_secs_f64(seconds + after_s).unwrap_or(Duration::MAX);
+    estimate.add_time(duration, clients_us / CALL_US as f64 + polls);
+    let keys_max = profile.tables.iter().map(|it| u64::from(it.keys)).max();
+    let table_bytes_max = keys_max.unwrap_or(0) * u64::from(profile.sizes.bytes_max);
+    estimate.add_restores(restores, table_bytes_max);
+}
+
+/// The cost of the first steps of one client, and the microseconds that they take.
+async fn sample_of(traffic: &Traffic) -> (Estimate, u64) {
+    let sample = Estimate::default();
     let model = metered_model(&sample);
     let send = async |wire_request: &lookback_protocol::wire::Request| {
         let mut request = Request {
@@ -97,33 +118,5 @@ pub async fn add_soak_cost(
         });
     }
     drop(model);
-    estimate.add_sample(
-        &sample,
-        f64::from(clients) * seconds * 1e6 / sample_us as f64,
-    );
-    // The mean pause between two admin operations (backups, restores and so on), which the profile lists in `deeds`.
-    let pause_us = u64::midpoint(profile.deed_pause_us.0, profile.deed_pause_us.1).max(CALL_US);
-    let admin_operations = if profile.deeds.is_empty() {
-        0.0
-    } else {
-        seconds * 1e6 / pause_us as f64
-    };
-    // After the load, its last instant becomes restorable. Then come the restores in progress, and those of the final checks.
-    let restores = (profile.tables.len() + FINAL_CHECKS) as f64;
-    let after_s = LAG_WAIT_S + (restores + 1.0) * RESTORE_US as f64 / 1e6;
-    let polls = (admin_operations + restores) * RESTORE_US as f64 / 1e6;
-    estimate.add_time(
-        Duration::try_from_secs_f64(seconds + after_s).unwrap_or(Duration::MAX),
-        f64::from(clients) * seconds * 1e6 / CALL_US as f64 + polls,
-    );
-    let keys_per_table_max = profile
-        .tables
-        .iter()
-        .map(|table| u64::from(table.keys))
-        .max()
-        .unwrap_or(0);
-    estimate.add_restores(
-        admin_operations + (profile.tables.len() + FINAL_CHECKS) as f64,
-        keys_per_table_max * u64::from(profile.sizes.bytes_max),
-    );
+    (sample, sample_us)
 }

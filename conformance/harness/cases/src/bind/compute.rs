@@ -1,17 +1,17 @@
 //! The functions, such as `$add`, with which a `let` step of a test case computes the value of a variable.
 
-use serde_json::{Map, Number, Value};
+use serde_json::{Number, Value};
 
 use super::substitution::Substitution;
 use super::{BindError, Bindings, records};
-use crate::json::{check_each, elements};
+use crate::json::{check_each, elements, only_field};
 
 /// Checks that every function in `value` exists and has as many arguments as it needs.
 ///
 /// # Errors
 /// The JSON pointer inside the value, and what is wrong there.
 pub fn check(value: &Value) -> Result<(), (String, String)> {
-    if let Some((name, arguments)) = value.as_object().and_then(as_function_call) {
+    if let Some((name, arguments)) = as_function_call(value) {
         let error = |message| Err((format!("/{name}"), message));
         let arity = match name {
             "$add" | "$last" | "$first" | "$apply" | "$compose" => 2,
@@ -35,26 +35,23 @@ pub fn value(bindings: &Bindings, expression: &Value) -> Result<Value, BindError
 }
 
 fn evaluate(making: &mut Substitution<'_>, expression: &Value) -> Result<Value, BindError> {
+    if let Some((name, arguments)) = as_function_call(expression) {
+        let arguments = evaluate(making, arguments)?;
+        return apply(making, name, &arguments);
+    }
     match expression {
         Value::Array(values) => values.iter().map(|it| evaluate(making, it)).collect(),
-        Value::Object(fields) => match as_function_call(fields) {
-            Some((name, arguments)) => {
-                let arguments = evaluate(making, arguments)?;
-                apply(making, name, &arguments)
-            }
-            None => fields
-                .iter()
-                .map(|(name, inner)| Ok((making.string(name)?, evaluate(making, inner)?)))
-                .collect(),
-        },
+        Value::Object(fields) => fields
+            .iter()
+            .map(|(name, inner)| Ok((making.string(name)?, evaluate(making, inner)?)))
+            .collect(),
         other => making.value(other),
     }
 }
 
-/// The name and the arguments, if the object is a function call such as `{"$add": [1, 2]}`.
-fn as_function_call(fields: &Map<String, Value>) -> Option<(&str, &Value)> {
-    let (name, arguments) = fields.iter().next().filter(|_| fields.len() == 1)?;
-    name.starts_with('$').then_some((name.as_str(), arguments))
+/// The name and the arguments, if the value is a function call such as `{"$add": [1, 2]}`.
+fn as_function_call(value: &Value) -> Option<(&str, &Value)> {
+    only_field(value).filter(|(name, _)| name.starts_with('$'))
 }
 
 fn apply(making: &mut Substitution<'_>, name: &str, arguments: &Value) -> Result<Value, BindError> {
@@ -90,17 +87,12 @@ fn apply(making: &mut Substitution<'_>, name: &str, arguments: &Value) -> Result
 
 /// Adds integers exactly, and rounds other sums to six decimals, so that no floating-point error appears in timestamps.
 fn add(left: &Value, right: &Value) -> Result<Value, BindError> {
-    if let Some(sum) = left
-        .as_i64()
-        .zip(right.as_i64())
-        .and_then(|(left, right)| left.checked_add(right))
-    {
+    let integers = left.as_i64().zip(right.as_i64());
+    if let Some(sum) = integers.and_then(|(left, right)| left.checked_add(right)) {
         return Ok(Value::from(sum));
     }
-    let sum = left
-        .as_f64()
-        .zip(right.as_f64())
-        .map(|(left, right)| ((left + right) * 1e6).round() / 1e6);
+    let numbers = left.as_f64().zip(right.as_f64());
+    let sum = numbers.map(|(left, right)| ((left + right) * 1e6).round() / 1e6);
     sum.and_then(Number::from_f64)
         .map(Value::Number)
         .ok_or_else(|| BindError::Compute(format!("$add adds numbers, not {left} and {right}")))
@@ -127,44 +119,33 @@ mod tests {
     }
 
     #[test]
-    fn sums_have_no_floating_point_error() {
-        assert_eq!(
-            value(&bindings(), &json!({ "$add": ["${created}", -0.1] })).unwrap(),
-            json!(1_700_000_000.023)
-        );
-        assert_eq!(
-            value(&bindings(), &json!({ "$add": [1, -2] })).unwrap(),
-            json!(-1)
-        );
-    }
-
-    #[test]
-    fn replace_function_substitutes_text() {
-        let expression = json!({ "$replace": ["${arn}", "us-east-1", "us-west-2"] });
-        assert_eq!(
-            value(&bindings(), &expression).unwrap(),
-            json!("arn:aws:dynamodb:us-west-2:1:table/t/backup/0170-ab")
-        );
-    }
-
-    #[test]
-    fn last_and_first_functions_split_at_a_separator() {
-        assert_eq!(
-            value(&bindings(), &json!({ "$last": ["${arn}", "/"] })).unwrap(),
-            json!("0170-ab")
-        );
-        let nested = json!({ "$last": [{ "$first": ["${arn}", "/backup/"] }, "/"] });
-        assert_eq!(value(&bindings(), &nested).unwrap(), json!("t"));
+    fn functions_add_exactly_and_replace_and_split_text() {
+        let moved = "arn:aws:dynamodb:us-west-2:1:table/t/backup/0170-ab";
+        let table_arn = json!({ "$first": ["${arn}", "/backup/"] });
+        for (function, arguments, result) in [
+            (
+                "$add",
+                json!(["${created}", -0.1]),
+                json!(1_700_000_000.023),
+            ),
+            ("$add", json!([1, -2]), json!(-1)),
+            (
+                "$replace",
+                json!(["${arn}", "east-1", "west-2"]),
+                json!(moved),
+            ),
+            ("$last", json!(["${arn}", "/"]), json!("0170-ab")),
+            ("$last", json!([table_arn, "/"]), json!("t")),
+        ] {
+            let expression = json!({ function: arguments });
+            assert_eq!(value(&bindings(), &expression), Ok(result));
+        }
     }
 
     #[test]
     fn a_missing_separator_is_an_error() {
-        assert!(
-            value(&bindings(), &json!({ "$last": ["${arn}", "#"] }))
-                .unwrap_err()
-                .to_string()
-                .contains("no \"#\"")
-        );
+        let error = value(&bindings(), &json!({ "$last": ["${arn}", "#"] })).unwrap_err();
+        assert!(error.to_string().contains("no \"#\""));
     }
 
     #[test]

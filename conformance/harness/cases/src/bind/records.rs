@@ -5,15 +5,13 @@ use lookback_protocol::export::apply_changes;
 use serde_json::{Value, json};
 
 use crate::equality::{self, items_equal};
+use crate::json::{Json, elements};
 use crate::pattern::Difference;
 use crate::pattern::difference::shown;
 
 /// Applies records to items: a new image is put, and a record without one deletes the item (EXPORT-INCR-024).
 pub fn apply(items: &[Value], records: &[Value]) -> Value {
-    let keys: Vec<&Value> = records
-        .iter()
-        .map(|record| record.get("keys").unwrap_or(&Value::Null))
-        .collect();
+    let keys = Vec::from_iter(records.iter().map(|it| it.at("keys")));
     // Equal keys may be spelled differently (1 and 1.0), so a key is identified by the first record that has it.
     let key_index = |value: &Value| keys.iter().position(|keys| equality::has(keys, value));
     let items = items.iter().map(|item| (key_index(item), item));
@@ -31,13 +29,12 @@ pub fn apply(items: &[Value], records: &[Value]) -> Value {
 /// Merges the records of two consecutive periods, keeping the first old image and the last new one. An item that exists at
 /// neither end has no record.
 pub fn compose(first: &[Value], second: &[Value]) -> Value {
-    let keys = |record: &Value| record.get("keys").cloned().unwrap_or_default();
-    let is_same = |one: &Value, other: &Value| items_equal(&keys(one), &keys(other));
+    let is_same = |one: &Value, other: &Value| items_equal(one.at("keys"), other.at("keys"));
     let composed = first.iter().filter_map(|record| {
         let Some(later) = second.iter().find(|it| is_same(record, it)) else {
             return Some(record.clone());
         };
-        let mut fields = vec![("keys", keys(record))];
+        let mut fields = vec![("keys", record.at("keys").clone())];
         fields.extend(record.get("old").map(|it| ("old", it.clone())));
         fields.extend(later.get("new").map(|it| ("new", it.clone())));
         (fields.len() > 1).then(|| Value::from_iter(fields))
@@ -49,7 +46,8 @@ pub fn compose(first: &[Value], second: &[Value]) -> Value {
 }
 
 /// Compares records as sets, ignoring timestamps and records whose two images are equal.
-pub fn differences(expected: &Value, found: Option<&Value>) -> Vec<Difference> {
+#[cfg(test)]
+pub(crate) fn differences(expected: &Value, found: Option<&Value>) -> Vec<Difference> {
     let (missing, extra) = unmatched(expected, found);
     let missing = missing.iter().map(|record| missing_record(record, found));
     missing.chain(extra.iter().map(extra_record)).collect()
@@ -57,38 +55,31 @@ pub fn differences(expected: &Value, found: Option<&Value>) -> Vec<Difference> {
 
 /// The expected records that were not found, and the found ones that were not expected.
 pub(crate) fn unmatched(expected: &Value, found: Option<&Value>) -> (Vec<Value>, Vec<Value>) {
-    equality::unmatched(
-        effective_records(Some(expected)),
-        effective_records(found),
-        records_equal,
-    )
+    let found = effective_records(found.unwrap_or(&Value::Null));
+    equality::unmatched(effective_records(expected), found, records_equal)
 }
 
 /// The difference for an expected record that is absent. Its wording must not change, because
 /// the files of expected failures hold a checksum of it.
 pub(crate) fn missing_record(record: &Value, found: Option<&Value>) -> Difference {
-    Difference::words(
-        "/records",
-        format!("the record {}", shown(record)),
-        shown(found.unwrap_or(&Value::Null)),
-    )
+    let expected = format!("the record {}", shown(record));
+    Difference::words("/records", expected, shown(found.unwrap_or(&Value::Null)))
 }
 
 /// The difference for an unexpected record. Its wording must not change, because
 /// the files of expected failures hold a checksum of it.
 pub(crate) fn extra_record(record: &Value) -> Difference {
-    Difference::new("/records", "no further record", Some(record))
+    Difference::words("/records", "no further record", shown(record))
 }
 
 /// The records, except those whose old and new image are equal.
-fn effective_records(records: Option<&Value>) -> Vec<Value> {
-    let images = |record: &Value| (record.get("old").cloned(), record.get("new").cloned());
-    let changes_item = |record: &&Value| match images(record) {
-        (Some(old), Some(new)) => !items_equal(&old, &new),
+fn effective_records(records: &Value) -> Vec<Value> {
+    let changes_item = |record: &&Value| match (record.get("old"), record.get("new")) {
+        (Some(old), Some(new)) => !items_equal(old, new),
         _ => true,
     };
-    let list = records.and_then(Value::as_array).into_iter().flatten();
-    list.filter(changes_item).cloned().collect()
+    let records = elements(records).iter();
+    records.filter(changes_item).cloned().collect()
 }
 
 fn records_equal(left: &Value, right: &Value) -> bool {
@@ -109,8 +100,8 @@ mod tests {
     fn record(key: &str, old: Option<&str>, new: Option<&str>) -> Value {
         let mut record = json!({ "keys": { "pk": { "S": key } }, "at_us": 1 });
         for (name, n) in [("old", old), ("new", new)] {
-            if let (Some(n), Value::Object(fields)) = (n, &mut record) {
-                fields.insert(name.to_owned(), item(key, n));
+            if let Some(n) = n {
+                record.set(name, item(key, n));
             }
         }
         record

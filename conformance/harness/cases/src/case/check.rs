@@ -7,7 +7,7 @@ use super::{CallStep, Case, Expectation, Quantity, Raw, TableSpec};
 use super::{generated, names, operations};
 use crate::bind::compute;
 use crate::pattern;
-use crate::program::{Action, Each, Program};
+use crate::program::{Action, Call, Each, Program};
 
 /// All problems of a case, roughly in file order.
 pub fn problems(case: &Case) -> Vec<Problem> {
@@ -28,7 +28,7 @@ pub fn problems(case: &Case) -> Vec<Problem> {
         root.at("tables").at(name).table(spec);
     }
     root.at("steps").steps(&case.steps);
-    problems.extend(names::unbound(case));
+    problems.extend(names::unbound(&case.source));
     problems.extend(super::size::check(&case.source).err());
     problems
 }
@@ -36,16 +36,14 @@ pub fn problems(case: &Case) -> Vec<Problem> {
 impl Program {
     /// What would keep its steps from being loaded, if it was built or edited and then saved.
     pub fn problems(&self) -> Vec<Problem> {
-        let mut problems = names::unbound_in(&self.file());
+        let mut problems = names::unbound(&self.file());
         let mut steps = Checker {
             pointer: "/steps".to_owned(),
             problems: &mut problems,
         };
         steps.steps(&self.steps);
-        if self
-            .calls()
-            .any(|call| call.fault.is_some_and(|it| !it.fits(call)))
-        {
+        let has_unfit_fault = |call: &Call| call.fault.is_some_and(|it| !it.fits(call));
+        if self.calls().any(has_unfit_fault) {
             steps.report("a fault does not fit its call", "remove it");
         }
         problems
@@ -225,7 +223,10 @@ impl Checker<'_> {
             self.at("each")
                 .report("`each` has no values", "list at least one value");
         }
-        for (name, _) in step.each.iter().filter(|it| it.1.len() != step.rounds()) {
+        for (name, values) in &step.each {
+            if values.len() == step.rounds() {
+                continue;
+            }
             self.at("each").at(name).report(
                 "the lists of one `each` have different lengths",
                 "the lists advance together: give each list the same number of values",
@@ -259,20 +260,20 @@ impl Checker<'_> {
     }
 
     fn expectation(&mut self, expectation: Option<&Expectation>) {
-        let Some(it) = expectation else { return };
-        self.at("absent").pointers(&it.absent);
+        let Some(expected) = expectation else { return };
+        self.at("absent").pointers(&expected.absent);
         // A quoted "400" would be parsed as a `${name}` variable reference, and the status would not be checked.
-        if matches!(&it.status, Some(Quantity::Binding(text)) if !text.starts_with("${")) {
+        if matches!(&expected.status, Some(Quantity::Binding(text)) if !text.starts_with("${")) {
             self.at("status").report(
                 "this is not an HTTP status",
                 "write a number without quotes",
             );
         }
         let help = "the operators are in docs/cases.md under `Expectations`";
-        if let Some(body) = &it.body {
+        if let Some(body) = &expected.body {
             self.at("body").nested(pattern::check(body), help);
         }
-        for (name, pattern) in &it.headers {
+        for (name, pattern) in &expected.headers {
             let mut header = self.at(format!("headers/{name}"));
             header.nested(pattern::check(pattern), help);
             if name.bytes().any(|byte| byte.is_ascii_uppercase()) {
@@ -282,12 +283,12 @@ impl Checker<'_> {
                 );
             }
         }
-        let texts = it.message.iter().flat_map(|message| message.texts());
+        let texts = expected.message.iter().flat_map(|message| message.texts());
         for message in texts.filter_map(|text| pattern::check_regex(text).err()) {
             self.at("message")
                 .report(&message, "escape what is meant literally with \\\\");
         }
-        for (index, variant) in it.any_of.iter().enumerate() {
+        for (index, variant) in expected.any_of.iter().enumerate() {
             self.at("any_of").at(index).expectation(Some(variant));
         }
     }

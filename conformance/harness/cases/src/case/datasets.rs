@@ -9,37 +9,17 @@ use super::dimension::REPLACES;
 use super::generated::{self, Indexes};
 use super::schema::add_field;
 use super::walk::{Problem, deserialize_at};
-use super::{expressions, fixed, programs};
 use crate::json::Json;
 
-const DATASETS_FIELD: &str = "datasets";
+pub(super) const FIELD: &str = "datasets";
 /// The JSON field that, if false, leaves a slow dataset out of runs with `--profile quick`. It is copied into the source of
 /// the expanded case.
 pub(super) const QUICK: &str = "quick";
 /// The JSON field that is replaced by the key schema and the indexes of the dataset.
 const DEFINITION: &str = "$definition";
 
-/// The cases that a file expands to, each with the suffix of its id. Those whose suffix is not wanted may be left out.
-pub(super) fn expand(
-    mut file: Value,
-    is_wanted: &dyn Fn(&str) -> bool,
-) -> Result<Vec<(String, Value)>, Problem> {
-    let Value::Object(fields) = &mut file else {
-        return Ok(vec![(String::new(), file)]);
-    };
-    if let Some(name) = fields.remove(fixed::FIELD) {
-        return Ok(vec![(String::new(), fixed::expand(&name, fields)?)]);
-    }
-    if let Some(listed) = fields.remove(programs::FIELD) {
-        return programs::expand(listed, fields, is_wanted);
-    }
-    if let Some(kind) = fields.remove(expressions::FIELD) {
-        return expressions::expand(&kind, fields);
-    }
-    let Some(listed) = fields.remove(DATASETS_FIELD) else {
-        generated::history::expand(&mut file)?;
-        return Ok(vec![(String::new(), file)]);
-    };
+/// The cases of a file, each with the suffix of its id. `file` has the other fields.
+pub(super) fn expand(listed: &Value, file: &Value) -> Result<Vec<(String, Value)>, Problem> {
     let Some(listed) = listed.as_array().filter(|list| !list.is_empty()) else {
         return Err(Problem::new(
             "/datasets",
@@ -49,11 +29,8 @@ pub(super) fn expand(
     };
     if !file.to_string().contains(DEFINITION) {
         let help = r#"write "tables": {"t": {"with": {"$definition": "all"}}}"#;
-        return Err(Problem::new(
-            "/datasets",
-            "no table has the keys of the dataset",
-            help,
-        ));
+        let message = "no table has the keys of the dataset";
+        return Err(Problem::new("/datasets", message, help));
     }
     let mut kinds = BTreeSet::new();
     let mut cases = Vec::new();
@@ -143,7 +120,7 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
             },
         },
     });
-    add_field(schema, DATASETS_FIELD, field);
+    add_field(schema, FIELD, field);
     let quick = json!({ "type": "boolean", "description": "false: the case is too slow for the quick profile." });
     add_field(schema, QUICK, quick);
 }

@@ -1,4 +1,7 @@
-//! What a case of the catalogue varies on its path, and which cases it replaces.
+//! The fields `dimension` and `replaces`, which only data cases of the catalogue have.
+//!
+//! A *dimension* is what a case varies on its recovery path, such as the keys or the volume. A report names it if that case could
+//! not be judged. A case *replaces* those that a short run may leave out once it has found every item right.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +51,7 @@ pub enum Dimension {
 }
 
 impl Dimension {
-    /// Each ends "not judged:".
+    /// What follows "not judged:" in a report.
     pub fn words(self) -> &'static str {
         match self {
             Self::Writes => "ways to write",
@@ -82,22 +85,16 @@ impl Dimension {
         if is_told || !case.kind().is_data_case() || !case.has_generated_data() {
             return case.dimension();
         }
-        let uses_log = !matches!(path, RecoveryPath::Backup | RecoveryPath::Import);
-        match case.datasets().iter().any(has_many_items) {
-            true => (!uses_log || logs_its_writes(case)).then_some(Self::Volume),
-            false => Some(Self::Values),
+        if !case.datasets().iter().any(has_many_items) {
+            return Some(Self::Values);
         }
+        // Items that were written before recovery was on say nothing about the volume of the log.
+        let uses_log = !matches!(path, RecoveryPath::Backup | RecoveryPath::Import);
+        (!uses_log || logs_its_writes(case)).then_some(Self::Volume)
     }
 }
 
-/// Tells a field that is `null` from one that is missing.
-pub(super) fn stated<'de, D: serde::Deserializer<'de>>(
-    field: D,
-) -> Result<Option<Option<Dimension>>, D::Error> {
-    Option::deserialize(field).map(Some)
-}
-
-pub(crate) fn has_many_items(dataset: &Dataset) -> bool {
+fn has_many_items(dataset: &Dataset) -> bool {
     let count = json!(dataset).at("count").as_u64();
     dataset.kind() == Kind::Many && count.is_none_or(|it| it >= MANY_ITEMS_MIN)
 }

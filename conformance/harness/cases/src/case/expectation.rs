@@ -42,20 +42,15 @@ pub struct Expectation {
 impl Expectation {
     /// Whether a response with this error could be what is expected.
     pub(crate) fn allows_error(&self, name: &str) -> bool {
-        self.error
-            .as_ref()
-            .is_some_and(|error| error.texts().any(|text| text == name))
-            || self.any_of.iter().any(|variant| variant.allows_error(name))
+        let mut errors = self.error.iter().flat_map(OneOrMany::texts);
+        errors.any(|it| it == name) || self.any_of.iter().any(|it| it.allows_error(name))
     }
 
     /// Whether only an error response can satisfy this expectation.
     pub fn wants_error(&self) -> bool {
+        let status = self.status.as_ref().and_then(Quantity::number);
         self.error.is_some()
-            || self
-                .status
-                .as_ref()
-                .and_then(Quantity::number)
-                .is_some_and(|status| status >= 400.0)
+            || status.is_some_and(|it| it >= 400.0)
             || (!self.any_of.is_empty() && self.any_of.iter().all(Self::wants_error))
     }
 

@@ -10,15 +10,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::CallStep;
+use super::operations::Access;
 use super::walk::{Problem, deserialize_at};
-use crate::json::Json;
+use crate::json::{Json, only_field};
 
 /// The field of a step.
 pub(crate) const FAULT: &str = "fault";
 /// The call that only stops and starts the service.
 pub const RESTART: &str = "$restart";
 /// An import of so many lines lasts long enough to be seen at work, so its restart waits for that. Any other comes at once.
-pub(crate) const LARGE_IMPORT_LINES: usize = 1_000;
+const LARGE_IMPORT_LINES: usize = 1_000;
 
 /// How many items of a source with so many lines are processed before the restart. At the first item, a service has next to no
 /// unfinished work to store. Near the last, the import may end while the service is still stopping.
@@ -61,7 +62,7 @@ pub struct RestartInput {
     pub load: Option<Load>,
 }
 
-/// With the name of an empty table.
+/// The writes that clients send until the service stops. Each holds the name of an empty table.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Load {
     PutItem(String),
@@ -151,24 +152,23 @@ impl Fault {
     /// Whether it is known what a call leaves behind after this fault.
     pub fn fits(self, step: &CallStep) -> bool {
         let (operation, input) = (step.call.as_str(), &step.input);
-        let is_plain = !step.expects_error()
-            && !step.observe
-            && step.raw.is_none()
-            && step.caller.is_none()
-            && (operation != "UpdateTable" || input.get("GlobalSecondaryIndexUpdates").is_some());
+        if step.expects_error() || step.observe || step.raw.is_some() || step.caller.is_some() {
+            return false;
+        }
+        if operation == "UpdateTable" && input.get("GlobalSecondaryIndexUpdates").is_none() {
+            return false;
+        }
         let is_job = created_table_pointer(operation).is_some() || JOBS.contains(&operation);
-        let has_token = token_field(operation).map(|it| input.get(it).is_some());
-        is_plain
-            && match (self, operation) {
-                (Self::CleanStop | Self::Kill, _) => is_job || operation == RESTART,
-                (Self::LostRequest, _) => !operation.starts_with('$'),
-                _ if let Some(has_token) = has_token => has_token,
-                // A copy that nobody waits for may arrive after the next write or setting.
-                (Self::Disconnect, _) => is_job || operation == "DeleteBackup",
-                (_, "PutItem" | "DeleteItem" | "BatchWriteItem") => !is_conditional(input),
-                (_, "UpdateContinuousBackups") => true,
-                _ => is_job || !errors_of_repetition(operation).is_empty(),
-            }
+        match (self, operation) {
+            (Self::CleanStop | Self::Kill, _) => is_job || operation == RESTART,
+            (Self::LostRequest, _) => !operation.starts_with('$'),
+            _ if let Some(token) = token_field(operation) => input.get(token).is_some(),
+            // A copy that nobody waits for may arrive after the next write or setting.
+            (Self::Disconnect, _) => is_job || operation == "DeleteBackup",
+            (_, "PutItem" | "DeleteItem" | "BatchWriteItem") => !is_conditional(input),
+            (_, "UpdateContinuousBackups") => true,
+            _ => is_job || !errors_of_repetition(operation).is_empty(),
+        }
     }
 }
 
@@ -182,14 +182,12 @@ fn is_conditional(input: &Value) -> bool {
 /// Deserialises a `call` step and its fault.
 pub(super) fn call_at(pointer: &str, value: &Value) -> Result<(CallStep, Option<Fault>), Problem> {
     let Some(fault) = value.get(FAULT) else {
-        return match value.is("call", RESTART) {
-            true => Err(Problem::new(
-                pointer,
-                "`$restart` does not say how to stop the service",
-                "add \"fault\": \"clean-stop\" or \"fault\": \"kill\"",
-            )),
-            false => Ok((deserialize_at(pointer, value)?, None)),
-        };
+        if value.is("call", RESTART) {
+            let message = "`$restart` does not say how to stop the service";
+            let help = "add \"fault\": \"clean-stop\" or \"fault\": \"kill\"";
+            return Err(Problem::new(pointer, message, help));
+        }
+        return Ok((deserialize_at(pointer, value)?, None));
     };
     let at = format!("{pointer}/{FAULT}");
     let fault: Fault = deserialize_at(&at, fault)?;
@@ -197,14 +195,10 @@ pub(super) fn call_at(pointer: &str, value: &Value) -> Result<(CallStep, Option<
     others.unset(FAULT);
     let step: CallStep = deserialize_at(pointer, others)?;
     if !fault.fits(&step) {
-        return Err(Problem::new(
-            at,
-            format!(
-                "nothing says what this call leaves behind after a {}",
-                fault.noun()
-            ),
-            "use a call that has to succeed: for a stop one that starts a job, and else one that can be repeated, with its token",
-        ));
+        let noun = fault.noun();
+        let message = format!("nothing says what this call leaves behind after a {noun}");
+        let help = "use a call that has to succeed: for a stop one that starts a job, and else one that can be repeated, with its token";
+        return Err(Problem::new(at, message, help));
     }
     if step.call == RESTART {
         check_restart(&format!("{pointer}/in"), &step)?;
@@ -214,9 +208,9 @@ pub(super) fn call_at(pointer: &str, value: &Value) -> Result<(CallStep, Option<
 
 fn check_restart(pointer: &str, step: &CallStep) -> Result<(), Problem> {
     let restart: RestartInput = deserialize_at(pointer, &step.input)?;
-    let is_read = |it: &String| super::operations::Access::of(it).is_read();
-    let is_odd = |it: &Value| it.fields("").count() != 1 || !it.fields("").all(|it| is_read(it.0));
-    if let Some(position) = restart.keeps.iter().flatten().position(is_odd) {
+    let is_one_read = |it| only_field(it).is_some_and(|(name, _)| Access::of(name).is_read());
+    let mut kept = restart.keeps.iter().flatten();
+    if let Some(position) = kept.position(|it| !is_one_read(it)) {
         return Err(Problem::new(
             format!("{pointer}/keeps/{position}"),
             "this is not one read",
@@ -224,14 +218,11 @@ fn check_restart(pointer: &str, step: &CallStep) -> Result<(), Problem> {
         ));
     }
     let polls = step.always.is_some() || step.within_s.is_some() || step.every_s.is_some();
-    match step.final_expectation().is_some() || polls || !step.bind.is_empty() {
-        true => Err(Problem::new(
-            pointer,
-            "`$restart` has no response",
-            "give it only `fault`, `in` and `note`",
-        )),
-        false => Ok(()),
+    if step.final_expectation().is_some() || polls || !step.bind.is_empty() {
+        let help = "give it only `fault`, `in` and `note`";
+        return Err(Problem::new(pointer, "`$restart` has no response", help));
     }
+    Ok(())
 }
 
 /// Adds the field `fault` to the schema of a call.
@@ -252,44 +243,26 @@ mod tests {
 
     #[test]
     fn a_fault_is_rejected_where_its_effect_is_unknown() {
-        let transaction =
-            |input| json!({ "call": "TransactWriteItems", "in": input, "fault": "lost-response" });
-        for (step, problem) in [
-            (transaction(json!({ "ClientRequestToken": "a" })), None),
-            (transaction(json!({})), Some("/fault")),
-            (
-                json!({ "call": "UpdateItem", "fault": "duplicate" }),
-                Some("/fault"),
-            ),
-            (
-                json!({ "call": "PutItem", "fault": "disconnect" }),
-                Some("/fault"),
-            ),
-            (
-                json!({ "call": "PutItem", "fault": "kill" }),
-                Some("/fault"),
-            ),
-            (json!({ "call": "CreateTable", "fault": "kill" }), None),
-            (
-                json!({ "call": "CreateTable", "fault": "crash" }),
-                Some("/fault"),
-            ),
-            (json!({ "call": RESTART }), Some("")),
-            (
-                json!({ "call": RESTART, "fault": "lost-request" }),
-                Some("/fault"),
-            ),
-            (
-                json!({ "call": RESTART, "fault": "kill", "in": { "keeps": [{ "DeleteTable": {} }] } }),
-                Some("/in/keeps/0"),
-            ),
-            (
-                json!({ "call": RESTART, "fault": "kill", "in": { "load": { "PutItem": "t" } } }),
-                None,
-            ),
+        let problem_at = |step: Value| call_at("", &step).err().map(|it| it.pointer);
+        let at_fault = Some("/fault");
+        let token = json!({ "ClientRequestToken": "a" });
+        let keeps_a_change = json!({ "keeps": [{ "DeleteTable": {} }] });
+        let load = json!({ "load": { "PutItem": "t" } });
+        for (call, input, fault, pointer) in [
+            ("TransactWriteItems", token, "lost-response", None),
+            ("TransactWriteItems", json!({}), "lost-response", at_fault),
+            ("UpdateItem", json!({}), "duplicate", at_fault),
+            ("PutItem", json!({}), "disconnect", at_fault),
+            ("PutItem", json!({}), "kill", at_fault),
+            ("CreateTable", json!({}), "kill", None),
+            ("CreateTable", json!({}), "crash", at_fault),
+            (RESTART, json!({}), "lost-request", at_fault),
+            (RESTART, keeps_a_change, "kill", Some("/in/keeps/0")),
+            (RESTART, load, "kill", None),
         ] {
-            let found = call_at("", &step).err();
-            assert_eq!(found.as_ref().map(|it| &*it.pointer), problem, "{step}");
+            let step = json!({ "call": call, "in": input, "fault": fault });
+            assert_eq!(problem_at(step).as_deref(), pointer, "{call} {fault}");
         }
+        assert_eq!(problem_at(json!({ "call": RESTART })).as_deref(), Some(""));
     }
 }

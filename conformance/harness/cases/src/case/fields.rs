@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lookback_client::Need;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::dimension::{DIMENSION, Dimension};
 use super::found::{FOUND, Found};
@@ -58,7 +58,7 @@ pub(super) struct CaseFields {
     #[schemars(skip)]
     replaces: Vec<String>,
     /// What the case varies on its path, if it says so. With `null` it says that it varies nothing.
-    #[serde(default, deserialize_with = "super::dimension::stated")]
+    #[serde(default, deserialize_with = "super::step::present")]
     #[schemars(skip)]
     dimension: Option<Option<Dimension>>,
     /// What `explore` has noted when it saved the case.
@@ -101,11 +101,8 @@ pub(super) fn case_of(id: String, source: Value) -> Result<Case, Problem> {
 
 fn read_fields(value: &Value) -> Result<CaseFields, Problem> {
     let Value::Object(fields) = value else {
-        return Err(Problem::new(
-            "",
-            "a case is an object",
-            "start from the example in docs/cases.md",
-        ));
+        let help = "start from the example in docs/cases.md";
+        return Err(Problem::new("", "a case is an object", help));
     };
     if let Some(dimension) = fields.get(DIMENSION) {
         deserialize_at::<Option<Dimension>>(&format!("/{DIMENSION}"), dimension)?;
@@ -123,13 +120,12 @@ fn read_fields(value: &Value) -> Result<CaseFields, Problem> {
         return Err(Problem::new("/steps", "`steps` is a list", help));
     };
     // Steps are read one by one, so that an error can point into them. The fields that name steps by their position go into the program.
-    let others = [&["steps"][..], &fixed::FIELDS].concat();
-    let fields = fields
-        .iter()
-        .filter(|(name, _)| !others.contains(&name.as_str()));
-    let fields = fields.map(|(name, value)| (name.clone(), value.clone()));
-    let without_steps =
-        Value::from_iter(fields.chain([("steps".to_owned(), Value::Array(Vec::new()))]));
+    let mut without_steps = json!({ "steps": [] });
+    for (name, value) in fields {
+        if name != "steps" && !fixed::FIELDS.contains(&name.as_str()) {
+            without_steps.set(name, value.clone());
+        }
+    }
     let mut case: CaseFields = deserialize_at("", without_steps)?;
     case.steps = steps_at("/steps", steps)?;
     Ok(case)

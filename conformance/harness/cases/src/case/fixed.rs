@@ -12,12 +12,13 @@ use lookback_traffic::story::MEANWHILE;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+use super::schema::{add_alternative_to_steps, add_field};
 use super::walk::{Problem, deserialize_at, reject_generated_fields};
 use crate::corpus::Source;
 
 pub(super) const FIELD: &str = "story";
 /// The field of a case that says, for the position of a call, how many of the writes after it are sent at the same time.
-pub const TOGETHER: &str = "together";
+const TOGETHER: &str = "together";
 /// The field of a case whose writes only prepare recoveries, so that plain writes may replace one that the service lacks.
 pub const DETOURS: &str = "detours";
 
@@ -31,27 +32,26 @@ fn stored() -> impl Iterator<Item = (String, String)> {
 }
 
 fn names() -> Vec<String> {
-    story::names().chain(stored().map(|it| it.0)).collect()
+    story::names()
+        .chain(stored().map(|(name, _)| name))
+        .collect()
 }
 
 /// The fields of a fixed scenario's case, without those that describe it.
 fn fields_of(name: &Value) -> Result<Map<String, Value>, Problem> {
-    if let Some(fields) = name
+    let generated = name
         .as_str()
-        .and_then(|it| story::case_members(it, ion_line))
-    {
+        .and_then(|it| story::case_members(it, ion_line));
+    if let Some(fields) = generated {
         return Ok(fields);
     }
-    let (name, text) = stored().find(|it| *name == it.0).ok_or_else(|| {
+    let (name, text) = stored().find(|(own, _)| name == own).ok_or_else(|| {
         let help = format!("the stories are {}", names().join(", "));
         Problem::new("/story", format!("there is no story {name}"), help)
     })?;
     serde_json::from_str(&text).map_err(|error| {
-        Problem::new(
-            "/story",
-            format!("corpus/stories/{name}.json: {error}"),
-            "fix that file",
-        )
+        let message = format!("corpus/stories/{name}.json: {error}");
+        Problem::new("/story", message, "fix that file")
     })
 }
 
@@ -70,18 +70,18 @@ pub(super) fn expand(name: &Value, file: &Map<String, Value>) -> Result<Value, P
 pub(super) const FIELDS: [&str; 3] = [MEANWHILE, TOGETHER, DETOURS];
 
 pub(super) fn check_fields(case: &Map<String, Value>) -> Result<(), Problem> {
-    for (name, value) in FIELDS.iter().filter_map(|it| case.get_key_value(*it)) {
-        match name.as_str() {
-            DETOURS => drop(deserialize_at::<bool>(&format!("/{name}"), value)?),
-            _ => drop(deserialize_at::<BTreeMap<usize, usize>>(
-                &format!("/{name}"),
-                value,
-            )?),
+    for name in [MEANWHILE, TOGETHER] {
+        if let Some(counts) = case.get(name) {
+            deserialize_at::<BTreeMap<usize, usize>>(&format!("/{name}"), counts)?;
         }
+    }
+    if let Some(flag) = case.get(DETOURS) {
+        deserialize_at::<bool>(&format!("/{DETOURS}"), flag)?;
     }
     Ok(())
 }
 
+/// An item in DynamoDB JSON, as a line of a file in the format Ion.
 pub fn ion_line(item: &Value) -> String {
     let AnswerItem(item) = AnswerItem::deserialize(item).unwrap_or_default();
     let mut line = Vec::new();
@@ -95,20 +95,19 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
         "description": "Generated tables and steps, in which every key stands for how and when it was written, and what it holds.",
         "enum": names(),
     });
-    super::schema::add_alternative_to_steps(schema, FIELD, field);
+    add_alternative_to_steps(schema, FIELD, field);
     let counts = |how| {
         let description =
             format!("Position of a call, from 0 -> how many of the writes after it {how}.");
         json!({ "description": description, "type": "object", "additionalProperties": { "type": "integer", "minimum": 0 } })
     };
-    let detours =
-        "`true`: a write that the service does not offer is replaced by PutItem and DeleteItem.";
-    let fields = [
-        counts("another client sends while it waits for its response"),
-        counts("are sent at the same time, each by another client"),
-        json!({ "description": detours, "type": "boolean" }),
-    ];
-    if let Some(Value::Object(properties)) = schema.get_mut("properties") {
-        properties.extend(FIELDS.map(str::to_owned).into_iter().zip(fields));
-    }
+    let detours = json!({
+        "description": "`true`: a write that the service does not offer is replaced by PutItem and DeleteItem.",
+        "type": "boolean",
+    });
+    let meanwhile = counts("another client sends while it waits for its response");
+    let together = counts("are sent at the same time, each by another client");
+    add_field(schema, MEANWHILE, meanwhile);
+    add_field(schema, TOGETHER, together);
+    add_field(schema, DETOURS, detours);
 }

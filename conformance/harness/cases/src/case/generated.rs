@@ -122,9 +122,10 @@ pub enum SourceFormat {
 impl SourceData {
     /// Rejects a CSV import of a dataset that is not "flat", that is, not limited to values that CSV can hold.
     pub fn check_format(&self, dataset: &Dataset) -> Result<(), String> {
-        let why = r#"CSV holds only the first round of a dataset with "flat": true"#;
-        let fits = self.format != SourceFormat::Csv || dataset.is_flat();
-        fits.then_some(()).ok_or_else(|| why.to_owned())
+        if self.format == SourceFormat::Csv && !dataset.is_flat() {
+            return Err(r#"CSV holds only the first round of a dataset with "flat": true"#.into());
+        }
+        Ok(())
     }
 }
 
@@ -144,30 +145,21 @@ pub fn dataset(value: &Value) -> Result<Dataset, String> {
 
 /// Checks the use of generated data in one step.
 pub(super) fn check_data_use(pointer: &str, step: &Action) -> Result<(), Problem> {
-    // The list that is compared exactly, if there is one, and all lists of the step.
-    let (exact, lists) = match step {
-        Action::Items(it) => (
-            it.are.as_ref().filter(|_| it.index.is_none()),
-            [&it.are, &it.contain, &it.lack, &None].map(Option::as_ref),
-        ),
-        Action::Export(it) => {
-            let fields = [&it.are, &it.changes, &it.contain, &it.lack];
-            let lists @ [are, changes, ..] = fields.map(|list| list.as_ref()?.as_array());
-            (are.or(changes).filter(|_| it.lists().count() == 1), lists)
-        }
-        _ => Default::default(),
-    };
-    if lists.iter().any(|it| data_reference(*it).is_some()) && data_reference(exact).is_none() {
-        let message = "generated data is compared as a whole";
-        let help = "use either `are` or `changes`, without `contain`, `lack` and `index`";
-        return Err(Problem::new(pointer, message, help));
-    }
-    let [are, changes, ..] = lists;
     let check = |data: Value| literal_dataset(&data).map(drop);
     match step {
         Action::Call(step) if step.call == WRITE => check_write(pointer, step).map(drop),
-        Action::Items(_) => check_list(pointer, "are", are, |it: TableData| check(it.data)),
-        Action::Export(_) => {
+        Action::Items(step) => {
+            let are = step.are.as_ref();
+            let lists = [&step.are, &step.contain, &step.lack].into_iter().flatten();
+            check_whole(pointer, lists, are.filter(|_| step.index.is_none()))?;
+            check_list(pointer, "are", are, |it: TableData| check(it.data))
+        }
+        Action::Export(step) => {
+            let are = step.are.as_ref().and_then(Value::as_array);
+            let changes = step.changes.as_ref().and_then(Value::as_array);
+            let lists = step.lists().filter_map(|(_, list)| list.as_array());
+            let only_list = are.or(changes).filter(|_| step.lists().count() == 1);
+            check_whole(pointer, lists, only_list)?;
             check_list(pointer, "are", are, |it: ExportData| check(it.data))?;
             let check_period = |it: ChangeData| check(it.data).and(check(it.since));
             check_list(pointer, "changes", changes, check_period)
@@ -179,34 +171,36 @@ pub(super) fn check_data_use(pointer: &str, step: &Action) -> Result<(), Problem
     }
 }
 
-pub(crate) fn check_write(pointer: &str, step: &CallStep) -> Result<WriteInput, Problem> {
-    let unsupported_fields = [
-        step.expect.is_some(),
-        step.until.is_some() || step.always.is_some(),
-        step.within_s.is_some() || step.every_s.is_some(),
-        step.caller.is_some(),
-        step.raw.is_some(),
-        step.observe,
-        step.else_unspecified.is_some(),
-        step.not_promised.is_some(),
-    ];
-    if unsupported_fields.contains(&true) {
-        return Err(Problem::new(
-            pointer,
-            "`$write` takes only `in`, `bind` and `note`",
-            HELP,
-        ));
+/// Rejects generated data in the `lists` of a step, unless it is in the one that is compared `exactly`.
+fn check_whole<'a>(
+    pointer: &str,
+    mut lists: impl Iterator<Item = &'a Vec<Value>>,
+    exactly: Option<&Vec<Value>>,
+) -> Result<(), Problem> {
+    if lists.any(|it| data_reference(Some(it)).is_some()) && data_reference(exactly).is_none() {
+        let message = "generated data is compared as a whole";
+        let help = "use either `are` or `changes`, without `contain`, `lack` and `index`";
+        return Err(Problem::new(pointer, message, help));
     }
-    if step
-        .bind
-        .values()
-        .any(|pointer| pointer != "/data" && pointer != "/expired")
-    {
-        return Err(Problem::new(
-            format!("{pointer}/bind"),
-            "`$write` offers only /data and /expired",
-            HELP,
-        ));
+    Ok(())
+}
+
+pub(crate) fn check_write(pointer: &str, step: &CallStep) -> Result<WriteInput, Problem> {
+    let permitted_part = CallStep {
+        call: step.call.clone(),
+        input: step.input.clone(),
+        bind: step.bind.clone(),
+        note: step.note.clone(),
+        ..CallStep::default()
+    };
+    if *step != permitted_part {
+        let message = "`$write` takes only `in`, `bind` and `note`";
+        return Err(Problem::new(pointer, message, HELP));
+    }
+    let is_offered = |it: &String| it == "/data" || it == "/expired";
+    if !step.bind.values().all(is_offered) {
+        let message = "`$write` offers only /data and /expired";
+        return Err(Problem::new(format!("{pointer}/bind"), message, HELP));
     }
     let at = format!("{pointer}/in");
     let input: WriteInput = deserialize_at(&at, &step.input)?;

@@ -33,7 +33,7 @@ impl Finding {
 pub fn cases(corpus: &Corpus) -> Vec<Finding> {
     let mut findings = Vec::new();
     for case in &corpus.cases {
-        let mut report = |text| findings.push(Finding::new(&case.id, text));
+        let mut report = |text: String| findings.push(Finding::new(&case.id, text));
         if case.clauses.is_empty() && !case.id.starts_with(super::OWN) {
             let text = "cites no clause; a case of the catalogue needs the id of one from corpus/clauses in `clauses`";
             report(text.to_owned());
@@ -57,7 +57,7 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
                 "writes {name} without its type; write {{\"S\": \"text\"}} or {{\"N\": \"1\"}}"
             ));
         }
-        check_table_names(case, &case.steps, &mut BTreeSet::new(), &mut findings);
+        check_table_names(case, &case.steps, &mut BTreeSet::new(), &mut report);
     }
     findings
 }
@@ -93,55 +93,54 @@ fn check_table_names(
     case: &Case,
     steps: &[Action],
     prefixed_bindings: &mut BTreeSet<String>,
-    findings: &mut Vec<Finding>,
+    report: &mut dyn FnMut(String),
 ) {
-    let is_prefixed = |value: &Value, known: &BTreeSet<String>| {
-        value
-            .as_str()
-            .is_some_and(|it| has_case_prefix(case, it, known))
-    };
     for step in steps {
         match step {
             Action::Call(call) => {
                 if let Some(name) = created_table(call)
-                    .filter(|name| !has_case_prefix(case, name, prefixed_bindings))
+                    && !has_case_prefix(case, name, prefixed_bindings)
                 {
-                    let text = format!(
-                        "{} makes the table {name}; its name must start with ${{case}}",
-                        call.call
-                    );
-                    findings.push(Finding::new(&case.id, text));
+                    let operation = &call.call;
+                    report(format!(
+                        "{operation} makes the table {name}; its name must start with ${{case}}"
+                    ));
                 }
             }
             Action::Let(values) => {
                 for (name, value) in &values.values {
-                    if is_prefixed(value, prefixed_bindings) {
+                    if has_case_prefix(case, text(value), prefixed_bindings) {
                         prefixed_bindings.insert(name.clone());
                     }
                 }
             }
             Action::Each(each) => {
                 for (name, values) in &each.each {
-                    if values.iter().all(|it| is_prefixed(it, prefixed_bindings)) {
+                    let mut texts = values.iter().map(text);
+                    if texts.all(|it| has_case_prefix(case, it, prefixed_bindings)) {
                         prefixed_bindings.insert(name.clone());
                     }
                 }
-                check_table_names(case, &each.steps, prefixed_bindings, findings);
+                check_table_names(case, &each.steps, prefixed_bindings, report);
             }
             _ => {}
         }
     }
 }
 
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
 fn has_case_prefix(case: &Case, name: &str, prefixed_bindings: &BTreeSet<String>) -> bool {
-    let leading_binding = name
-        .strip_prefix("${")
-        .and_then(|rest| rest.split('}').next());
+    let after_brace = name.strip_prefix("${");
+    let Some(variable) = after_brace.and_then(|it| it.split('}').next()) else {
+        return false;
+    };
+    let table = variable.strip_suffix(".arn").unwrap_or(variable);
     name.starts_with("${case}")
-        || leading_binding.is_some_and(|binding| {
-            let table = binding.strip_suffix(".arn").unwrap_or(binding);
-            case.tables.contains_key(table) || prefixed_bindings.contains(binding)
-        })
+        || case.tables.contains_key(table)
+        || prefixed_bindings.contains(variable)
 }
 
 /// The name of the table that a call is expected to create.

@@ -7,7 +7,8 @@ use serde_json::error::Category;
 use super::error::CaseError;
 use super::locate::{JsonSpans, has_duplicates};
 use super::walk::Problem;
-use super::{Case, check, datasets, fields};
+use super::{Case, check, datasets, expressions, fields, fixed, generated, programs};
+use crate::json::Json;
 
 /// The version of the format of case files.
 pub const VERSION: u32 = 1;
@@ -80,11 +81,9 @@ pub(crate) fn read(
             "keep one; to send a body with a doubled field, write it as text in raw.body",
         )));
     }
-    if let Value::Object(fields) = &mut value {
-        fields.remove("version");
-    }
+    value.unset("version");
     let is_wanted = |suffix: &str| is_wanted(&format!("{id}{suffix}"));
-    let expanded = datasets::expand(value, &is_wanted).map_err(to_case_error)?;
+    let expanded = expand(value, &is_wanted).map_err(to_case_error)?;
     expanded
         .into_iter()
         .filter(|(suffix, _)| is_wanted(suffix))
@@ -92,6 +91,29 @@ pub(crate) fn read(
             validated_case(format!("{id}{suffix}"), value, validation).map_err(to_case_error)
         })
         .collect()
+}
+
+/// The cases that a file stands for, each with the suffix of its id. Those whose suffix is not wanted may be left out.
+fn expand(
+    mut file: Value,
+    is_wanted: &dyn Fn(&str) -> bool,
+) -> Result<Vec<(String, Value)>, Problem> {
+    if let Value::Object(fields) = &mut file {
+        if let Some(name) = fields.remove(fixed::FIELD) {
+            return Ok(vec![(String::new(), fixed::expand(&name, fields)?)]);
+        }
+        if let Some(listed) = fields.remove(programs::FIELD) {
+            return programs::expand(listed, fields, is_wanted);
+        }
+        if let Some(kind) = fields.remove(expressions::FIELD) {
+            return expressions::expand(&kind, fields);
+        }
+        if let Some(listed) = fields.remove(datasets::FIELD) {
+            return datasets::expand(&listed, &file);
+        }
+    }
+    generated::history::expand(&mut file)?;
+    Ok(vec![(String::new(), file)])
 }
 
 /// The case of a file that Lookback has made itself.
@@ -144,48 +166,38 @@ mod tests {
     }
 
     #[test]
-    fn a_step_without_a_verb_is_reported_with_its_position() {
-        let text =
-            format!("{FILE_START}{{\"call\": \"ListTables\"}},\n  {{\"cal\": \"ListTables\"}}]}}");
-        assert_eq!(error(&text), "g/n.json:4:3: this step has no verb");
-    }
-
-    #[test]
-    fn a_misspelt_field_is_reported_with_its_position() {
-        let text =
-            format!("{FILE_START}{{\"call\": \"ListTables\",\n \"expect\": {{\"bodyy\": 1}} }}]}}");
-        assert!(
-            error(&text).starts_with("g/n.json:4:22: unknown field `bodyy`"),
-            "{}",
-            error(&text)
-        );
-    }
-
-    #[test]
-    fn a_misspelt_operation_is_reported_with_its_position() {
-        let text = format!("{FILE_START}{{\"call\": \"CreateBakcup\"}}]}}");
-        assert!(
-            error(&text).starts_with("g/n.json:3:10: there is no operation CreateBakcup"),
-            "{}",
-            error(&text)
-        );
-    }
-
-    #[test]
-    fn text_that_is_not_json_is_reported_with_its_position() {
-        assert!(
-            error("{\n \"title\": nope }").starts_with("g/n.json:2:"),
-            "{}",
-            error("{\n \"title\": nope }")
-        );
-    }
-
-    #[test]
-    fn a_status_in_quotes_is_reported_with_its_position() {
-        let text = format!(
-            "{FILE_START}{{\"call\": \"ListTables\",\n \"expect\": {{\"status\": \"400\"}}}}]}}"
-        );
-        assert_eq!(error(&text), "g/n.json:4:23: this is not an HTTP status");
+    fn a_wrong_step_is_reported_with_its_position() {
+        for (first_line, second_line, start) in [
+            (
+                r#"{"call": "ListTables"},"#,
+                r#"  {"cal": "ListTables"}"#,
+                "4:3: this step has no verb",
+            ),
+            (
+                r#"{"call": "ListTables","#,
+                r#" "expect": {"bodyy": 1} }"#,
+                "4:22: unknown field `bodyy`",
+            ),
+            (
+                r#"{"call": "CreateBakcup"}"#,
+                "",
+                "3:10: there is no operation CreateBakcup",
+            ),
+            (r#"{"call":"#, "nope }", "4:"),
+            (
+                r#"{"call": "ListTables","#,
+                r#" "expect": {"status": "400"}}"#,
+                "4:23: this is not an HTTP status",
+            ),
+            (
+                r#"{"call": "DescribeBackup","#,
+                r#""in": {"BackupArn": "${arn}"}}"#,
+                "4:21: nothing binds ${arn}",
+            ),
+        ] {
+            let error = error(&format!("{FILE_START}{first_line}\n{second_line}]}}"));
+            assert!(error.starts_with(&format!("g/n.json:{start}")), "{error}");
+        }
     }
 
     #[test]
@@ -205,18 +217,6 @@ mod tests {
     fn a_duplicate_field_is_rejected() {
         let text = format!("{FILE_START}{{\"call\": \"ListTables\", \"call\": \"ListTables\"}}]}}");
         assert!(error(&text).contains("written twice"));
-    }
-
-    #[test]
-    fn an_unbound_name_is_reported_with_its_position() {
-        let text = format!(
-            "{FILE_START}{{\"call\": \"DescribeBackup\",\n\"in\": {{\"BackupArn\": \"${{arn}}\"}}}}]}}"
-        );
-        assert!(
-            error(&text).starts_with("g/n.json:4:21: nothing binds ${arn}"),
-            "{}",
-            error(&text)
-        );
     }
 
     #[test]

@@ -113,24 +113,15 @@ mod tests {
     use super::{JsonSpans, has_duplicates};
 
     #[test]
-    fn a_nested_value_is_found() {
-        let text = r#"{"a": [1, {"b/c": "x"}]}"#;
-        let (offset, length) = JsonSpans::of(text).find("/a/1/b~1c").unwrap();
-        assert_eq!(&text[offset..offset + length], "\"x\"");
-    }
-
-    #[test]
-    fn a_missing_value_falls_back_to_its_parent() {
-        let text = r#"{"a": {"b": 1}}"#;
-        let (offset, length) = JsonSpans::of(text).find("/a/zzz").unwrap();
-        assert_eq!(&text[offset..offset + length], r#"{"b": 1}"#);
-    }
-
-    #[test]
-    fn a_descendant_field_is_found_by_name() {
-        let text = r#"{"a": {"b": {"deep": 7}}}"#;
-        let (offset, length) = JsonSpans::of(text).find("/a//deep").unwrap();
-        assert_eq!(&text[offset..offset + length], "7");
+    fn a_pointer_finds_its_value_or_else_its_parent_or_a_descendant_by_name() {
+        for (text, pointer, value) in [
+            (r#"{"a": [1, {"b/c": "x"}]}"#, "/a/1/b~1c", "\"x\""),
+            (r#"{"a": {"b": 1}}"#, "/a/zzz", r#"{"b": 1}"#),
+            (r#"{"a": {"b": {"deep": 7}}}"#, "/a//deep", "7"),
+        ] {
+            let (offset, length) = JsonSpans::of(text).find(pointer).unwrap();
+            assert_eq!(&text[offset..offset + length], value);
+        }
     }
 
     #[test]

@@ -5,7 +5,6 @@ use std::fmt::{self, Arguments};
 
 use serde_json::Value;
 
-use super::Case;
 use super::walk::Problem;
 use crate::bind::text::{Piece, pieces};
 use crate::json::{Json, repetition};
@@ -38,12 +37,8 @@ const LITERAL_FIELDS: [&str; 10] = [
     "why",
 ];
 
-/// Finds every use of a name that is not yet bound.
-pub fn unbound(case: &Case) -> Vec<Problem> {
-    unbound_in(&case.source)
-}
-
-pub(super) fn unbound_in(file: &Value) -> Vec<Problem> {
+/// Finds every use of a name that is not yet bound, in the file of a case.
+pub(super) fn unbound(file: &Value) -> Vec<Problem> {
     let mut checker = BindingChecker {
         bound: ALWAYS.map(str::to_owned).into(),
         problems: Vec::new(),
@@ -88,7 +83,8 @@ impl BindingChecker {
     }
 
     fn declare(&mut self, names: &Value) {
-        self.bound.extend(names.fields("").map(|it| it.0.clone()));
+        self.bound
+            .extend(names.fields("").map(|(name, _)| name.clone()));
     }
 
     /// The pointer is formatted only for a problem, because every start of the program visits every value of the corpus.
@@ -117,11 +113,8 @@ impl BindingChecker {
         }
         for piece in pieces(text) {
             let Piece::Name(name) = piece else { continue };
-            let computed = repetition(name).is_some()
-                || ["base64:", "unique:"]
-                    .iter()
-                    .any(|form| name.starts_with(form));
-            if computed || self.bound.contains(name) {
+            let is_computed = name.starts_with("base64:") || name.starts_with("unique:");
+            if is_computed || repetition(name).is_some() || self.bound.contains(name) {
                 continue;
             }
             let bound: Vec<&str> = self.bound.iter().map(String::as_str).collect();

@@ -21,6 +21,18 @@ fn uses_listed_system_backup(program: &Program, input: &Value) -> bool {
     })
 }
 
+/// How later steps refer to the table or the export that a call makes.
+fn names_made_by(step: &Action) -> Vec<String> {
+    let Some(call) = step.call() else {
+        return Vec::new();
+    };
+    if call.call.starts_with("Export") {
+        return call.bind.keys().map(|it| format!("${{{it}}}")).collect();
+    }
+    let table = created_table_pointer(&call.call).and_then(|at| call.input.text(at));
+    Vec::from_iter(table.map(str::to_owned))
+}
+
 impl RecoveryPath {
     /// The kind of restore, export or import that a step starts; `None` for other steps, and if the step expects an error.
     pub fn started_by(program: &Program, step: &Action) -> Option<Self> {
@@ -69,32 +81,21 @@ impl RecoveryPath {
     /// The path by which the items came that `step` compares, within the top-level step `index`; `None` for a table that was
     /// filled by writes. Where the case does not show which call made the table or export, it is the last path that was started.
     pub fn of_compared_items(program: &Program, index: usize, step: &Action) -> Option<Self> {
-        let table_of = |input: &Value, at: &str| Some(input.text(at)?.to_owned());
         let subject = match step {
-            Action::Items(step) => Some(step.items.clone()),
-            Action::Export(step) => Some(step.export.clone()),
-            _ => step.request().and_then(|it| table_of(it.1, "/TableName")),
+            Action::Items(step) => Some(step.items.as_str()),
+            Action::Export(step) => Some(step.export.as_str()),
+            _ => step.request().and_then(|(_, body)| body.text("TableName")),
         };
-        // A prepared table has two names.
-        let mut names = Vec::from_iter(subject);
+        let mut names = Vec::from_iter(subject.map(str::to_owned));
+        // A table that is created before the first step has two names.
         let both_names = |name| [format!("${{{name}}}"), format!("${{case}}-{name}")];
-        let prepared = program
-            .tables
-            .keys()
-            .map(both_names)
-            .find(|it| it.iter().any(|name| names.contains(name)));
+        let mut tables = program.tables.keys().map(both_names);
+        let prepared = tables.find(|both| both.iter().any(|it| names.contains(it)));
         names.extend(prepared.iter().flatten().cloned());
         let makes_subject = |earlier: &&Action| {
-            let Action::Call(call) = earlier else {
-                return false;
-            };
-            let table = created_table_pointer(&call.call).and_then(|at| table_of(&call.input, at));
-            let exports = call.bind.keys().map(|name| format!("${{{name}}}"));
-            let mut made = table
-                .into_iter()
-                .chain(exports.filter(|_| call.call.starts_with("Export")));
-            (call.call == "CreateTable" || Self::started_by(program, earlier).is_some())
-                && made.any(|name| names.contains(&name))
+            let is_maker = earlier.operation() == Some("CreateTable")
+                || Self::started_by(program, earlier).is_some();
+            is_maker && names_made_by(earlier).iter().any(|it| names.contains(it))
         };
         let mut earlier = flattened(program.steps.get(..=index)?).into_iter().rev();
         match earlier.find(makes_subject) {
@@ -124,11 +125,8 @@ pub(crate) fn compares_data(step: &Action) -> bool {
     match step {
         Action::Items(_) => true,
         Action::Export(step) => {
-            step.lists().next().is_some()
-                || step
-                    .expect
-                    .iter()
-                    .any(|it| mentions_any(it, &EXPORT_FIELDS))
+            let expects_items = |it| mentions_any(it, &EXPORT_FIELDS);
+            step.lists().next().is_some() || step.expect.iter().any(expects_items)
         }
         Action::Call(step) => {
             let mut expectations = step.expect.iter().chain(&step.until);

@@ -36,11 +36,8 @@ pub(super) fn expand(
     let topics = Vec::from_iter(Situation::TOPICS.iter().map(|(topic, _)| *topic));
     if let Some(unknown) = quick.iter().find(|it| !topics.contains(&it.as_str())) {
         let help = format!("the topics are {}", topics.join(", "));
-        return Err(Problem::new(
-            "/programs/quick",
-            format!("there is no topic {unknown}"),
-            help,
-        ));
+        let message = format!("there is no topic {unknown}");
+        return Err(Problem::new("/programs/quick", message, help));
     }
     let generated_fields = ["steps", "tables", "buckets", "needs", "datasets", "why"];
     reject_generated_fields(FIELD, &generated_fields, file)?;

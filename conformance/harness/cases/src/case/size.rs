@@ -40,14 +40,14 @@ impl Totals {
             self.steps = self.steps.saturating_add(rounds);
             within(CASE_STEPS, self.steps, &at)?;
             self.add_times(&at, step, rounds)?;
-            for (field, value) in step.fields("").filter(|it| it.0 != "do") {
+            for (field, value) in step.fields("").filter(|(name, _)| *name != "do") {
                 let (at, bytes) = (child(&at, field), repeated_bytes(value));
                 if field == "in" {
                     within(CASE_VALUE, bytes, &at)?;
                 }
                 self.add_text(&at, bytes.saturating_mul(rounds))?;
             }
-            let lists = step.fields("each").filter_map(|it| it.1.as_array());
+            let lists = step.fields("each").filter_map(|(_, it)| it.as_array());
             if let Some(own_rounds) = lists.map(Vec::len).min() {
                 let rounds = rounds.saturating_mul(own_rounds);
                 self.add_steps(&format!("{at}/do"), step.list("do"), rounds)?;
@@ -64,8 +64,10 @@ impl Totals {
             ("within_s", seconds("within_s")),
             ("every_s", seconds("every_s")),
         ];
-        for (field, time_s) in times.into_iter().filter(|it| step.get(it.0).is_some()) {
-            within(CASE_TIME, time_s as usize, &child(pointer, field))?;
+        for (field, time_s) in times {
+            if step.get(field).is_some() {
+                within(CASE_TIME, time_s as usize, &child(pointer, field))?;
+            }
         }
         Ok(())
     }

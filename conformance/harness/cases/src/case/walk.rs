@@ -23,7 +23,6 @@ pub struct Problem {
 }
 
 impl Problem {
-    /// A problem at `pointer`.
     pub fn new(
         pointer: impl Into<String>,
         message: impl Into<String>,
@@ -59,17 +58,14 @@ pub fn step_at(pointer: &str, value: &Value) -> Result<Action, Problem> {
         ["let"] => deserialize_at(pointer, value).map(Action::Let),
         ["each"] => each_at(pointer, value.clone()).map(Action::Each),
         [] => Err(Problem::new(pointer, "this step has no verb", verb_help())),
-        several => {
-            let verb = several.last().copied().unwrap_or_default();
-            Err(Problem::new(
-                format!("{pointer}/{verb}"),
-                format!(
-                    "this step has {} verbs: {}",
-                    several.len(),
-                    several.join(", ")
-                ),
-                "split it into one step for each verb",
-            ))
+        several @ [.., last] => {
+            let message = format!(
+                "this step has {} verbs: {}",
+                several.len(),
+                several.join(", ")
+            );
+            let help = "split it into one step for each verb";
+            Err(Problem::new(format!("{pointer}/{last}"), message, help))
         }
     }
 }
@@ -131,15 +127,11 @@ pub fn deserialize_at<T: DeserializeOwned>(
     T::deserialize(value.borrow()).map_err(|error| {
         let text = error.to_string();
         // Serde gives no path to the unknown field. The pointer `a//b` means the first field `b` anywhere below `a`.
-        let field = text
-            .strip_prefix("unknown field `")
-            .and_then(|rest| rest.split('`').next())
-            .map(|name| format!("{pointer}//{name}"));
-        Problem::new(
-            field.unwrap_or_else(|| pointer.to_owned()),
-            text,
-            "see docs/cases.md for the fields and their types",
-        )
+        let at = match text.strip_prefix("unknown field `") {
+            Some(rest) => format!("{pointer}//{}", rest.split('`').next().unwrap_or(rest)),
+            None => pointer.to_owned(),
+        };
+        Problem::new(at, text, "see docs/cases.md for the fields and their types")
     })
 }
 
@@ -153,12 +145,10 @@ pub(super) fn reject_generated_fields(
     generated: &[&str],
     file: &serde_json::Map<String, Value>,
 ) -> Result<(), Problem> {
-    match generated.iter().find(|it| file.contains_key(**it)) {
-        Some(field) => Err(Problem::new(
-            format!("/{field}"),
-            format!("a file with `{generator}` has no `{field}`"),
-            "remove one of the two",
-        )),
-        None => Ok(()),
-    }
+    let Some(field) = generated.iter().find(|it| file.contains_key(**it)) else {
+        return Ok(());
+    };
+    let message = format!("a file with `{generator}` has no `{field}`");
+    let help = "remove one of the two";
+    Err(Problem::new(format!("/{field}"), message, help))
 }

@@ -14,7 +14,6 @@ pub struct Clause {
     /// What a conforming service does.
     pub statement: String,
     /// Exact details that accompany the statement: numbers, JSON field names and message texts.
-    #[serde(default)]
     pub facts: Option<String>,
     /// How well the sources support it.
     pub strength: Strength,
@@ -24,14 +23,12 @@ pub struct Clause {
     /// How a client can observe it.
     pub observe: Observe,
     /// Why this observable clause has no case.
-    #[serde(default)]
     pub no_case: Option<String>,
 }
 
 /// How a client can see whether a clause holds.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Observe {
-    /// How long it takes to observe the clause.
     pub how: ObservationDelay,
 }
 
@@ -53,6 +50,12 @@ impl Clause {
     /// Whether a client can observe it.
     pub fn observable(&self) -> bool {
         self.observe.how != ObservationDelay::Never
+    }
+
+    /// Its statement with its id and the strength of its evidence.
+    pub fn citation(&self) -> String {
+        let strength = self.strength.words();
+        format!("{} ({}, {strength})", self.statement, self.id)
     }
 }
 
@@ -96,17 +99,5 @@ impl Strength {
             Self::Inferred => "inferred",
             Self::Ambiguous => "ambiguous",
         }
-    }
-}
-
-impl Clause {
-    /// Its statement with its id and the strength of its evidence.
-    pub fn citation(&self) -> String {
-        format!(
-            "{} ({}, {})",
-            self.statement,
-            self.id,
-            self.strength.words()
-        )
     }
 }

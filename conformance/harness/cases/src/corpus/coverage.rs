@@ -10,16 +10,12 @@ use crate::corpus::Corpus;
 /// Lists the observable clauses that have neither a test case nor a stated exemption, in the groups marked as fully covered.
 pub fn open_clauses(corpus: &Corpus) -> String {
     let findings = lint::open_clauses(corpus);
-    let mut text: String = findings
-        .iter()
-        .map(|finding| format!("{} {}\n", finding.about, finding.text))
-        .collect();
     if findings.is_empty() {
-        text.push_str(
-            "every observable clause of the complete groups has a case, or a reason why not\n",
-        );
+        return "every observable clause of the complete groups has a case, or a reason why not\n"
+            .to_owned();
     }
-    text
+    let line = |it: &lint::Finding| format!("{} {}\n", it.about, it.text);
+    findings.iter().map(line).collect()
 }
 
 /// A table with the coverage of each group of clauses.
@@ -52,17 +48,11 @@ pub fn table(corpus: &Corpus) -> String {
         "",
     ]);
     for (group, row) in &rows {
-        let state = if corpus.complete.contains(*group) {
-            ""
-        } else {
-            "not begun"
-        };
-        let counts = row.map(|count| count.to_string());
-        table.add_row(
-            std::iter::once((*group).to_owned())
-                .chain(counts)
-                .chain([state.to_owned()]),
-        );
+        let is_complete = corpus.complete.contains(*group);
+        let mut cells = vec![(*group).to_owned()];
+        cells.extend(row.map(|count| count.to_string()));
+        cells.push(if is_complete { "" } else { "not begun" }.to_owned());
+        table.add_row(cells);
     }
     for column in table.column_iter_mut().skip(1) {
         column.set_cell_alignment(CellAlignment::Right);

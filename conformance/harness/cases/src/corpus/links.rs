@@ -5,59 +5,34 @@
 
 const AWS_DOCS: &str = "https://docs.aws.amazon.com/amazondynamodb/latest";
 
-/// The cited GitHub repositories. Each tuple holds the citation tags, `owner/name`, the commit that was read, and the folder.
-const REPOSITORIES: [(&[&str], &str, &str, &str); 10] = [
-    (
-        &["ACK"],
-        "aws-controllers-k8s/dynamodb-controller",
-        "4534c4f",
-        "docs/api-quirks",
-    ),
-    (
-        &["aws-emulator-evaluation-suite"],
-        "aws/aws-emulator-evaluation-suite",
-        "4df2823b",
-        "behavioral",
-    ),
-    (
-        &["stackd"],
-        "radkawar/stackd",
-        "9dc356f5",
-        "testdata/aws/dynamodb",
-    ),
-    (
-        &["MOTO", "moto"],
-        "getmoto/moto",
-        "0af643a5d",
-        "tests/test_dynamodb",
-    ),
-    (
-        &["LocalStack"],
-        "localstack/localstack",
-        "8b9a79f05",
-        "tests/aws/services/dynamodb",
-    ),
-    (
-        &["SCY", "Alternator"],
-        "scylladb/scylladb",
-        "HEAD",
-        "test/alternator",
-    ),
-    (
-        &["DATA", "ddb-pitr"],
-        "gurre/ddb-pitr",
-        "02acf362",
-        "s3exportdata",
-    ),
-    (
-        &["Parity"],
-        "paritysuite/dynamodb-conformance",
-        "HEAD",
-        "tests",
-    ),
-    (&["ExtendDB"], "ExtendDB/extenddb", "HEAD", "tests"),
-    (&["dynalite"], "mhart/dynalite", "HEAD", "test"),
-];
+/// The GitHub repository that a tag cites: its `owner/name`, the commit that was read, and the folder.
+fn repository(tag: &str) -> Option<(&str, &str, &str)> {
+    Some(match tag {
+        "ACK" => (
+            "aws-controllers-k8s/dynamodb-controller",
+            "4534c4f",
+            "docs/api-quirks",
+        ),
+        "aws-emulator-evaluation-suite" => (
+            "aws/aws-emulator-evaluation-suite",
+            "4df2823b",
+            "behavioral",
+        ),
+        "stackd" => ("radkawar/stackd", "9dc356f5", "testdata/aws/dynamodb"),
+        "MOTO" | "moto" => ("getmoto/moto", "0af643a5d", "tests/test_dynamodb"),
+        "LocalStack" => (
+            "localstack/localstack",
+            "8b9a79f05",
+            "tests/aws/services/dynamodb",
+        ),
+        "SCY" | "Alternator" => ("scylladb/scylladb", "HEAD", "test/alternator"),
+        "DATA" | "ddb-pitr" => ("gurre/ddb-pitr", "02acf362", "s3exportdata"),
+        "Parity" => ("paritysuite/dynamodb-conformance", "HEAD", "tests"),
+        "ExtendDB" => ("ExtendDB/extenddb", "HEAD", "tests"),
+        "dynalite" => ("mhart/dynalite", "HEAD", "test"),
+        _ => return None,
+    })
+}
 
 pub fn is_link(line: &str) -> bool {
     line.starts_with("https://") && !line.contains(char::is_whitespace)
@@ -79,14 +54,14 @@ pub fn source_url(source: &str) -> Option<String> {
         "DG" if first.ends_with("(older edition)") => Some(format!(
             "https://github.com/awsdocs/amazon-dynamodb-developer-guide/blob/cb6dd0d/doc_source/{locator}.md"
         )),
-        "DG" | "DGN" => Some(format!(
-            "{AWS_DOCS}/developerguide/{}.html",
-            match locator {
+        "DG" | "DGN" => {
+            let page = match locator {
                 "" => return None,
                 "NamingRulesDataTypes" => "HowItWorks.NamingRulesDataTypes",
                 page => page,
-            }
-        )),
+            };
+            Some(format!("{AWS_DOCS}/developerguide/{page}.html"))
+        }
         // Each operation and each structure has a page.
         "DOC" | "MODEL" => locator.starts_with(char::is_uppercase).then(|| {
             let page = locator.trim_end_matches("Input").trim_end_matches("Output");
@@ -99,28 +74,29 @@ pub fn source_url(source: &str) -> Option<String> {
         "REPO" => {
             (locator.matches('/').count() == 1).then(|| format!("https://github.com/{locator}"))
         }
-        _ => {
-            let (_, name, commit, folder) =
-                REPOSITORIES.iter().find(|(tags, ..)| tags.contains(&tag))?;
-            let commit = words
-                .find_map(|word| word.strip_prefix('@'))
-                .unwrap_or(commit);
-            if tag == "ExtendDB" && locator.contains('/') {
-                return Some(format!("https://github.com/{name}/blob/{commit}/{locator}"));
-            }
-            let file = cited_file(tag, locator);
-            // Two files of AWS Controllers for Kubernetes (ACK) are linked at other commits, where they are known to exist.
-            let commit = match file.as_deref() {
-                Some("export.md") => "15f1f14",
-                Some("import.md") => "8ebf2a6",
-                _ => commit,
-            };
-            Some(match file {
-                Some(file) => format!("https://github.com/{name}/blob/{commit}/{folder}/{file}"),
-                None => format!("https://github.com/{name}/tree/{commit}/{folder}"),
-            })
-        }
+        _ => repository_url(tag, locator, words.find_map(|it| it.strip_prefix('@'))),
     }
+}
+
+/// The URL of a source on GitHub. `cited_commit` is the one that the citation names after an `@`.
+fn repository_url(tag: &str, locator: &str, cited_commit: Option<&str>) -> Option<String> {
+    let (name, read_commit, folder) = repository(tag)?;
+    let commit = cited_commit.unwrap_or(read_commit);
+    if tag == "ExtendDB" && locator.contains('/') {
+        return Some(format!("https://github.com/{name}/blob/{commit}/{locator}"));
+    }
+    let Some(file) = cited_file(tag, locator) else {
+        return Some(format!("https://github.com/{name}/tree/{commit}/{folder}"));
+    };
+    // Two files of AWS Controllers for Kubernetes (ACK) are linked at other commits, where they are known to exist.
+    let commit = match file.as_str() {
+        "export.md" => "15f1f14",
+        "import.md" => "8ebf2a6",
+        _ => commit,
+    };
+    Some(format!(
+        "https://github.com/{name}/blob/{commit}/{folder}/{file}"
+    ))
 }
 
 /// The file that a source refers to, relative to its repository's folder, if that can be derived.
@@ -133,14 +109,9 @@ fn cited_file(tag: &str, locator: &str) -> Option<String> {
                 .then(|| format!("{}.md", kind.to_lowercase()))
         }
         "aws-emulator-evaluation-suite" if !locator.is_empty() => {
-            let folder = if ["export_to_s3_", "export_incremental_"]
-                .iter()
-                .any(|it| locator.starts_with(it))
-            {
-                "dynamodb__s3"
-            } else {
-                "dynamodb"
-            };
+            let uses_s3 =
+                locator.starts_with("export_to_s3_") || locator.starts_with("export_incremental_");
+            let folder = if uses_s3 { "dynamodb__s3" } else { "dynamodb" };
             Some(format!("{folder}/check_{locator}.py"))
         }
         "stackd" => locator.ends_with(".json").then(|| locator.to_owned()),

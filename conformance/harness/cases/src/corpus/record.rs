@@ -13,13 +13,10 @@ pub struct Record {
     /// A description of the behaviour.
     pub fact: String,
     /// The verbatim messages and values.
-    #[serde(default)]
     pub exact: Option<String>,
     /// Where it was recorded.
-    #[serde(default)]
     pub source: Option<String>,
     /// Why no case can cite it yet.
-    #[serde(default)]
     pub later: Option<String>,
 }
 

@@ -43,11 +43,10 @@ impl Source {
     /// The folder asked for does not hold a corpus.
     pub fn find(requested: Option<&Path>) -> Result<Self, CorpusError> {
         if let Some(folder) = requested {
-            return if is_corpus(folder) {
-                Ok(Self::Folder(folder.to_owned()))
-            } else {
-                Err(unreadable(folder, "there is no cases/ in it"))
-            };
+            if !is_corpus(folder) {
+                return Err(unreadable(folder, "there is no cases/ in it"));
+            }
+            return Ok(Self::Folder(folder.to_owned()));
         }
         let current_dir = std::env::current_dir().unwrap_or_default();
         let found = current_dir
@@ -63,18 +62,14 @@ impl Source {
     /// # Errors
     /// A file or folder is unreadable.
     pub fn files(&self, folder: &str) -> Result<Vec<(String, String)>, CorpusError> {
-        let mut files = Vec::new();
-        match self {
+        let mut files = match self {
             Self::BuiltIn => {
                 let prefix = format!("{folder}/");
                 let all = built_in(folder).into_iter().flatten();
-                files.extend(all.filter(|(path, _)| path.starts_with(&prefix)));
+                all.filter(|(path, _)| path.starts_with(&prefix)).collect()
             }
-            Self::Folder(root) if root.join(folder).is_dir() => {
-                collect_json_files(root, &root.join(folder), &mut files)?
-            }
-            Self::Folder(_) => {}
-        }
+            Self::Folder(root) => json_files(root, &root.join(folder))?,
+        };
         files.sort();
         Ok(files)
     }
@@ -93,18 +88,13 @@ impl Source {
 
     /// A path below `corpus/` as the user would write it.
     pub fn display(&self, path: &str) -> String {
-        match self {
-            Self::BuiltIn => format!("corpus/{path}"),
-            Self::Folder(root) => {
-                let full_path = root.join(path);
-                let current_dir = std::env::current_dir().unwrap_or_default();
-                full_path
-                    .strip_prefix(&current_dir)
-                    .unwrap_or(&full_path)
-                    .display()
-                    .to_string()
-            }
-        }
+        let Self::Folder(root) = self else {
+            return format!("corpus/{path}");
+        };
+        let full_path = root.join(path);
+        let current_dir = std::env::current_dir().unwrap_or_default();
+        let shown = full_path.strip_prefix(&current_dir).unwrap_or(&full_path);
+        shown.display().to_string()
     }
 }
 
@@ -118,11 +108,11 @@ fn is_corpus(folder: &Path) -> bool {
     folder.join("cases").is_dir()
 }
 
-fn collect_json_files(
-    root: &Path,
-    folder: &Path,
-    files: &mut Vec<(String, String)>,
-) -> Result<(), CorpusError> {
+fn json_files(root: &Path, folder: &Path) -> Result<Vec<(String, String)>, CorpusError> {
+    let mut files = Vec::new();
+    if !folder.is_dir() {
+        return Ok(files);
+    }
     let contents = Contents::of(OPTION, folder).map_err(|error| unreadable(folder, &error.0))?;
     // The other folders also hold histories and samples.
     if folder.ends_with("cases") {
@@ -130,12 +120,10 @@ fn collect_json_files(
     }
     for path in contents.json_files {
         let relative_path = path.strip_prefix(root).unwrap_or(&path);
-        files.push((
-            relative_path.to_string_lossy().replace('\\', "/"),
-            read(&path)?,
-        ));
+        let name = relative_path.to_string_lossy().replace('\\', "/");
+        files.push((name, read(&path)?));
     }
-    Ok(())
+    Ok(files)
 }
 
 fn read(path: &Path) -> Result<String, CorpusError> {

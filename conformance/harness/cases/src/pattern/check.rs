@@ -4,7 +4,12 @@ use regex::Regex;
 use serde_json::Value;
 
 use super::operators::NAMES;
+use crate::bind::text::{Piece, pieces};
 use crate::json::{check_each, is_operator, operator};
+
+const TYPES: [&str; 7] = [
+    "string", "number", "integer", "boolean", "object", "array", "null",
+];
 
 /// Checks that every `$` operator in `pattern` exists and has a valid argument.
 ///
@@ -29,26 +34,19 @@ fn check_operator(name: &str, argument: &Value) -> Result<(), (String, String)> 
     match (name, argument) {
         ("$any", Value::Bool(true)) | ("$item", Value::Object(_)) => Ok(()),
         ("$regex", Value::String(text)) => check_regex(text).or_else(error_here),
+        ("$type", Value::String(kind)) if TYPES.contains(&kind.as_str()) => Ok(()),
         ("$type", Value::String(kind)) => {
-            let kinds = [
-                "string", "number", "integer", "boolean", "object", "array", "null",
-            ];
-            if kinds.contains(&kind.as_str()) {
-                Ok(())
-            } else {
-                error_here(format!("{kind} is not one of {}", kinds.join(", ")))
-            }
+            error_here(format!("{kind} is not one of {}", TYPES.join(", ")))
         }
         ("$one_of" | "$all" | "$unordered" | "$contains", Value::Array(_))
         | ("$exactly", Value::Object(_)) => check_each(argument, check),
         ("$not" | "$lacks", pattern) => check(pattern),
-
         ("$members", Value::Array(names)) if names.iter().all(Value::is_string) => Ok(()),
         ("$length" | "$at_least" | "$at_most", Value::Number(_)) => Ok(()),
         ("$near", Value::Array(pair)) if pair.len() == 2 => Ok(()),
         // The type of a `${name}` variable is known only at run time.
-        (known, _) if is_variable && (NAMES.contains(&known) || known == "$item") => Ok(()),
-        (known, _) if NAMES.contains(&known) || known == "$item" => {
+        (known, _) if is_variable && NAMES.contains(&known) => Ok(()),
+        (known, _) if NAMES.contains(&known) => {
             error_here(format!("this is not a valid argument for {known}"))
         }
         (unknown, _) => error_here(format!("there is no operator {unknown}")),
@@ -60,11 +58,11 @@ fn check_operator(name: &str, argument: &Value) -> Result<(), (String, String)> 
 /// # Errors
 /// The syntax error.
 pub(crate) fn check_regex(text: &str) -> Result<(), String> {
-    let with_placeholders: String = crate::bind::text::pieces(text)
+    let with_placeholders: String = pieces(text)
         .into_iter()
         .map(|piece| match piece {
-            crate::bind::text::Piece::Text(text) => text,
-            crate::bind::text::Piece::Name(_) => "x",
+            Piece::Text(text) => text,
+            Piece::Name(_) => "x",
         })
         .collect();
     Regex::new(&with_placeholders)

@@ -20,16 +20,6 @@ pub struct Difference {
 }
 
 impl Difference {
-    /// A difference whose actual side is a JSON value; `None` is an absent value.
-    pub fn new(at: &str, expected: impl Into<String>, got: Option<&Value>) -> Self {
-        Self {
-            at: at.to_owned(),
-            expected: expected.into(),
-            got: got.map_or_else(|| "nothing".to_owned(), shown),
-        }
-    }
-
-    /// A difference whose expected and actual values are given as text rather than JSON.
     pub fn words(at: &str, expected: impl Into<String>, got: impl Into<String>) -> Self {
         Self {
             at: at.to_owned(),

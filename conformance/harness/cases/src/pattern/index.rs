@@ -25,13 +25,11 @@ pub fn entries(definition: &Value, name: &str, items: &[Value]) -> Option<Vec<Va
         value.is_some_and(|it| it != "")
     };
     let (table_keys, index_keys) = (key_names(definition), key_names(index));
+    let included = projection.list("NonKeyAttributes");
     let is_projected = |name: &str| {
         projection.is("ProjectionType", "ALL")
             || table_keys.iter().chain(&index_keys).any(|it| it == name)
-            || projection
-                .list("NonKeyAttributes")
-                .iter()
-                .any(|it| it == name)
+            || included.iter().any(|it| it == name)
     };
     let indexed = items
         .iter()

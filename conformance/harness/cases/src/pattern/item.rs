@@ -1,4 +1,4 @@
-//! Equality of DynamoDB items: numbers by value, sets without order, binaries by their bytes.
+//! Says how two DynamoDB items differ, for the operator `$item` and for lists of items.
 
 use serde_json::Value;
 

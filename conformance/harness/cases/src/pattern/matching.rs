@@ -39,7 +39,7 @@ pub(super) fn compare(pattern: &Value, actual: Option<&Value>, at: &str, found: 
 }
 
 /// Equality of scalars: numbers by value, so that 1 is 1.0.
-pub(super) fn scalars_equal(left: &Value, right: &Value) -> bool {
+fn scalars_equal(left: &Value, right: &Value) -> bool {
     match (left, right) {
         (Value::Number(left), Value::Number(right)) => {
             left == right || left.as_f64() == right.as_f64()

@@ -8,8 +8,8 @@ use super::{item, matches, pairing};
 use crate::finding::{Finding, Got, Shown, Wanted};
 use crate::json::{child, elements};
 
-/// The names of the operators, except `$item`.
-pub(super) const NAMES: [&str; 15] = [
+pub(super) const NAMES: [&str; 16] = [
+    "$item",
     "$any",
     "$type",
     "$regex",
@@ -118,9 +118,11 @@ fn compare_exactly(argument: &Value, value: &Value, at: &str, found: &mut Vec<Fi
     for (name, pattern) in expected {
         compare_pattern(pattern, fields.get(name), &child(at, name), found);
     }
-    for (name, value) in fields.iter().filter(|it| !expected.contains_key(it.0)) {
-        let at = child(at, name);
-        found.push(Finding::at(&at, Wanted::NoSuchMember, Got::of(Some(value))));
+    for (name, value) in fields {
+        if !expected.contains_key(name) {
+            let at = child(at, name);
+            found.push(Finding::at(&at, Wanted::NoSuchMember, Got::of(Some(value))));
+        }
     }
 }
 
@@ -132,10 +134,7 @@ fn length(value: &Value) -> Option<usize> {
 }
 
 fn is_near(argument: &Value, value: &Value) -> bool {
-    let parts: Vec<f64> = elements(argument)
-        .iter()
-        .filter_map(Value::as_f64)
-        .collect();
+    let parts = Vec::from_iter(elements(argument).iter().filter_map(Value::as_f64));
     match (parts.as_slice(), value.as_f64()) {
         // The extra 1e-6, a microsecond if the numbers are timestamps, absorbs floating-point error.
         ([expected_number, tolerance], Some(number)) => {

@@ -40,7 +40,8 @@ impl Call {
     /// A call that has to succeed.
     pub fn new(operation: &str, input: Value) -> Self {
         let mut call = Self::default();
-        (call.plain.call, call.plain.input) = (operation.to_owned(), input);
+        call.plain.call = operation.to_owned();
+        call.plain.input = input;
         call
     }
 

@@ -1,4 +1,4 @@
-//! A program as a case file has it.
+//! Writes a program as the JSON of a case file, and reads from such a file which calls overlap.
 
 use std::collections::BTreeMap;
 
@@ -17,10 +17,10 @@ impl Action {
             file.set("do", Value::from_iter(each.steps.iter().map(Self::file)));
         }
         if let Value::Object(fields) = &mut file {
-            fields.retain(|name, it| match name.as_str() {
+            fields.retain(|name, value| match name.as_str() {
                 "in" => true,
-                "bind" => *it != json!({}),
-                _ => !it.is_null() && *it != false,
+                "bind" => *value != json!({}),
+                _ => !value.is_null() && *value != false,
             });
         }
         file
@@ -33,18 +33,13 @@ impl Program {
         for overlap in [Overlap::Together, Overlap::Meanwhile] {
             let counts = BTreeMap::<usize, usize>::deserialize(file.at(overlap.name()));
             for (first, count) in counts.unwrap_or_default() {
-                for step in self
-                    .steps
-                    .iter_mut()
-                    .skip(first)
-                    .take(count.saturating_add(1))
-                {
-                    match step {
-                        Action::Call(it) if it.group.is_none() => {
-                            it.group = Some(Group { overlap, first })
-                        }
-                        _ => break,
+                let from_first = self.steps.iter_mut().skip(first);
+                for step in from_first.take(count.saturating_add(1)) {
+                    let Action::Call(call) = step else { break };
+                    if call.group.is_some() {
+                        break;
                     }
+                    call.group = Some(Group { overlap, first });
                 }
             }
         }
@@ -52,11 +47,8 @@ impl Program {
 
     /// The fields of its case file that say what it does.
     pub fn file(&self) -> Value {
-        let mut file = json!({});
-        file.set(
-            "steps",
-            Value::from_iter(self.steps.iter().map(Action::file)),
-        );
+        let steps = Value::from_iter(self.steps.iter().map(Action::file));
+        let mut file = Value::from_iter([("steps", steps)]);
         for (name, value, is_default) in [
             ("needs", json!(self.needs), self.needs.is_empty()),
             ("tables", json!(self.tables), self.tables.is_empty()),

@@ -89,18 +89,9 @@ fn overlaps_follow_their_calls_through_an_edit() {
 fn every_case_of_the_catalogue_is_saved_as_the_program_that_it_is() {
     for case in &crate::corpus::shared().unwrap().cases {
         let (program, mut file) = (case.program(), case.program().file());
-        assert_eq!(
-            file.at("together"),
-            case.source.at("together"),
-            "{}",
-            case.id
-        );
-        assert_eq!(
-            file.at("meanwhile"),
-            case.source.at("meanwhile"),
-            "{}",
-            case.id
-        );
+        for field in ["together", "meanwhile"] {
+            assert_eq!(file.at(field), case.source.at(field), "{}", case.id);
+        }
         file.set("title", "t");
         let saved = load::of_file(&case.id, file).unwrap();
         assert!(saved.program().steps == program.steps, "{}", case.id);

@@ -58,11 +58,8 @@ pub(in crate::case) fn expand(file: &mut Value) -> Result<(), Problem> {
     if !file.list("steps").iter().any(|it| it.is("call", HISTORY)) {
         return Ok(());
     }
-    within(
-        CASE_HISTORIES,
-        file.to_string().matches(HISTORY).count(),
-        "/steps",
-    )?;
+    let uses_count = file.to_string().matches(HISTORY).count();
+    within(CASE_HISTORIES, uses_count, "/steps")?;
     let is_small = anywhere(file, &|it| it.is(HISTORY, "small table"));
     substitute("", file, is_small)?;
     let mut steps = Vec::new();
@@ -75,10 +72,11 @@ pub(in crate::case) fn expand(file: &mut Value) -> Result<(), Problem> {
         let input: Input = deserialize_at(&at, step.at("in"))?;
         let writes = rounds::all().get(input.round);
         let writes = writes.ok_or_else(|| Problem::new(&at, "there is no such round", HELP))?;
-        let writes = writes
-            .iter()
-            .filter(|it| !(is_small && it.keys.iter().any(is_large)));
-        steps.extend(writes.map(|it| it.step(&input.table, input.neighbour.as_deref())));
+        for write in writes {
+            if !(is_small && write.keys.iter().any(is_large)) {
+                steps.push(write.step(&input.table, input.neighbour.as_deref()));
+            }
+        }
     }
     file.set("steps", steps);
     Ok(())

@@ -8,7 +8,9 @@ use std::sync::LazyLock;
 
 use serde_json::{Value, json};
 
+use crate::case::OneOrMany;
 use crate::json::Json;
+use crate::program::{Action, Call, build};
 
 pub(crate) const LAST_ROUND: usize = 3;
 /// Five such items do not fit into a page of 1 MB, even if the last one may exceed it.
@@ -38,53 +40,40 @@ pub(crate) struct HistoryWrite {
 }
 
 impl HistoryWrite {
-    /// The step that sends it to `table`.
+    /// The step that sends it to `table`. A batch or a transaction also writes an item to the `neighbour`, if there is one.
     pub fn step(&self, table: &str, neighbour: Option<&str>) -> Value {
         let foreign = json!({ "Item": plain("of another table", 0, 0) });
-        let mut step = json!({ "call": self.operation });
-        let mut input = self.input.clone();
-        match self.operation {
+        let call = |input| Call::new(self.operation, input);
+        let mut call = match self.operation {
             "BatchWriteItem" => {
-                let foreign = neighbour.map(|it| (it, json!([{ "PutRequest": foreign }])));
-                let has_room = self.keys.len() < BATCH_WRITES_MAX;
-                let tables = foreign
-                    .filter(|_| has_room)
-                    .into_iter()
-                    .chain([(table, input)]);
-                input = json!({ "RequestItems": Value::from_iter(tables) });
-                // A batch may leave writes unprocessed (ITEM-016), and the whole of it can be repeated.
-                let some =
-                    json!({ "$all": [{ "$type": "object" }, { "$not": { "$exactly": {} } }] });
-                step.set(
-                    "until",
-                    json!({ "body": { "$not": { "UnprocessedItems": some } } }),
-                );
-                step.set("always", json!({ "status": 200 }));
-                step.set("else_unspecified", "a batch may leave writes unprocessed");
+                let mut tables = json!({});
+                if let Some(neighbour) = neighbour.filter(|_| self.keys.len() < BATCH_WRITES_MAX) {
+                    tables.set(neighbour, json!([{ "PutRequest": foreign }]));
+                }
+                tables.set(table, self.input.clone());
+                call(json!({ "RequestItems": tables })).until_processed()
             }
             "TransactWriteItems" => {
                 let foreign = neighbour.map(|it| in_table(&json!({ "Put": foreign }), it));
                 let own = self.input.list("").iter().map(|it| in_table(it, table));
-                input = json!({ "TransactItems": Vec::from_iter(foreign.into_iter().chain(own)) });
+                call(json!({ "TransactItems": Vec::from_iter(foreign.into_iter().chain(own)) }))
             }
-            _ => input.set("TableName", table),
-        }
-        step.set("in", input);
+            _ => call(with(self.input.clone(), "TableName", table.into())),
+        };
         if let Some(error) = self.error {
-            step.set("expect", json!({ "error": error }));
+            call = call.expect(build::error(OneOrMany::One(error.to_owned())));
         }
-        step
+        Action::Call(call).file()
     }
 }
 
 /// An action of a transaction, such as `{"Put": {...}}`, with the name of its table.
 fn in_table(action: &Value, table: &str) -> Value {
-    let fields = action.fields("").map(|(kind, body)| {
-        let mut body = body.clone();
-        body.set("TableName", table);
-        (kind, body)
-    });
-    fields.collect()
+    let named = |body: &Value| with(body.clone(), "TableName", table.into());
+    action
+        .fields("")
+        .map(|(kind, body)| (kind, named(body)))
+        .collect()
 }
 
 struct ApplicationHistory {
@@ -159,17 +148,38 @@ fn team(round: usize) -> Value {
 
 /// An item that is in every index, and has an attribute that only one of them projects.
 fn indexed(pk: &str, sk: usize, round: usize) -> Value {
+    let badge = if round.is_multiple_of(2) {
+        "AAE="
+    } else {
+        "/+8="
+    };
     let mut item = with(plain(pk, sk, round), "team", team(round));
     item.set("score", number(round));
-    item.set(
-        "badge",
-        json!({ "B": if round.is_multiple_of(2) { "AAE=" } else { "/+8=" } }),
-    );
+    item.set("badge", json!({ "B": badge }));
     with(item, "remark", json!({ "S": "ordinary" }))
 }
 
 fn tags(rounds: std::ops::RangeInclusive<usize>) -> Value {
     json!({ "SS": Vec::from_iter(rounds.map(|it| format!("tag {it}"))) })
+}
+
+/// The item to whose set each round adds a tag, and to whose counter it adds two hits.
+fn added_to(round: usize, hits: usize) -> Value {
+    let item = with(key("added to", 0), "tags", tags(0..=round));
+    with(item, "hits", number(hits))
+}
+
+/// The item from whose set each round takes a tag.
+fn taken_from(round: usize) -> Value {
+    let left = tags(round + 1..=LAST_ROUND + 1);
+    with(key("taken from", 0), "tags", left)
+}
+
+/// The item in whose map each round sets a field, and to whose list it appends.
+fn nested(round: usize) -> Value {
+    let doc = json!({ "M": { "leaf": number(round) } });
+    let steps = json!({ "L": Vec::from_iter((0..=round).map(number)) });
+    with(with(key("nested", 0), "doc", doc), "steps", steps)
 }
 
 /// Every type of value, each with the partition key of the item that holds it.
@@ -254,15 +264,9 @@ impl HistoryTable {
 
     fn batch(&mut self, put: &[Value], deleted: &[Value]) {
         let puts = put.iter().map(|it| json!({ "PutRequest": { "Item": it } }));
-        let deletes = deleted
-            .iter()
-            .map(|it| json!({ "DeleteRequest": { "Key": it } }));
-        self.send(
-            "BatchWriteItem",
-            puts.chain(deletes).collect(),
-            put,
-            deleted,
-        );
+        let deletion = |key| json!({ "DeleteRequest": { "Key": key } });
+        let input = puts.chain(deleted.iter().map(deletion)).collect();
+        self.send("BatchWriteItem", input, put, deleted);
     }
 
     fn fill(&mut self) {
@@ -277,18 +281,9 @@ impl HistoryTable {
             self.put(indexed(pk, 0, 0));
         }
         self.put(with(indexed("replaced", 0, 0), "old0", number(0)));
-        self.put(with(
-            with(key("added to", 0), "tags", tags(0..=0)),
-            "hits",
-            number(0),
-        ));
-        self.put(with(key("taken from", 0), "tags", tags(1..=LAST_ROUND + 1)));
-        let nested = with(
-            key("nested", 0),
-            "doc",
-            json!({ "M": { "leaf": number(0) } }),
-        );
-        self.put(with(nested, "steps", json!({ "L": [number(0)] })));
+        self.put(added_to(0, 0));
+        self.put(taken_from(0));
+        self.put(nested(0));
         for round in 1..=LAST_ROUND {
             for pk in ["deleted", "batch-deleted", "transact-deleted"] {
                 self.put(indexed(pk, round, 0));
@@ -298,12 +293,11 @@ impl HistoryTable {
         let mut unscored = indexed("without a score", 0, 0);
         unscored.unset("score");
         self.put(unscored);
-        let typed = typed_values().into_iter();
-        self.put(
-            typed.fold(indexed("all types", 0, 0), |item, (name, value)| {
-                with(item, name, value)
-            }),
-        );
+        let mut all_types = indexed("all types", 0, 0);
+        for (name, value) in typed_values() {
+            all_types.set(name, value);
+        }
+        self.put(all_types);
         for sk in 0..LARGE_COUNT {
             self.put(with(key(LARGE, sk), "text", json!({ "S": LARGE_TEXT })));
         }
@@ -315,11 +309,8 @@ impl HistoryTable {
 
     fn put_and_delete(&mut self, round: usize) {
         self.put(indexed("put", round, round));
-        self.put(with(
-            indexed("replaced", 0, round),
-            &format!("old{round}"),
-            number(round),
-        ));
+        let replacement = indexed("replaced", 0, round);
+        self.put(with(replacement, &format!("old{round}"), number(round)));
         self.delete(key("deleted", round));
         self.put(indexed("short-lived", round, round));
         self.delete(key("short-lived", round));
@@ -338,18 +329,11 @@ impl HistoryTable {
         updated.set("score", v.clone());
         let values = json!({ ":v": v, ":team": team(round) });
         self.update_to(updated, "SET team = :team, score = :v", values);
-        self.update_to(
-            plain("upserted", round, round),
-            "SET v = :v",
-            json!({ ":v": v }),
-        );
+        let upserted = plain("upserted", round, round);
+        self.update_to(upserted, "SET v = :v", json!({ ":v": v }));
 
-        // With each of these attributes, the item leaves an index.
-        for name in ["team", "score", "badge"]
-            .into_iter()
-            .skip(round - 1)
-            .take(1)
-        {
+        // Each round removes another attribute, without which the item leaves an index.
+        if let Some(name) = ["team", "score", "badge"].get(round - 1) {
             let mut trimmed = self.get("trimmed");
             trimmed.unset(name);
             self.update_to(trimmed, &format!("REMOVE {name}"), Value::Null);
@@ -358,41 +342,20 @@ impl HistoryTable {
         // Two versions of one item may have the same timestamp.
         let tag = tags(round..=round);
         for hits in [2 * round - 1, 2 * round] {
-            let added = with(
-                with(key("added to", 0), "tags", tags(0..=round)),
-                "hits",
-                number(hits),
-            );
             let values = json!({ ":one": number(1), ":tag": tag });
-            self.update_to(added, "ADD hits :one, tags :tag", values);
+            self.update_to(added_to(round, hits), "ADD hits :one, tags :tag", values);
         }
-        let left = with(
-            key("taken from", 0),
-            "tags",
-            tags(round + 1..=LAST_ROUND + 1),
-        );
-        self.update_to(left, "DELETE tags :tag", json!({ ":tag": tag }));
+        let values = json!({ ":tag": tag });
+        self.update_to(taken_from(round), "DELETE tags :tag", values);
 
-        let mut nested = with(key("nested", 0), "doc", json!({ "M": { "leaf": v } }));
-        nested.set(
-            "steps",
-            json!({ "L": Vec::from_iter((0..=round).map(number)) }),
-        );
         let expression = "SET doc.leaf = :v, steps = list_append(steps, :step)";
-        self.update_to(
-            nested,
-            expression,
-            json!({ ":v": v, ":step": { "L": [v] } }),
-        );
+        let values = json!({ ":v": v, ":step": { "L": [v] } });
+        self.update_to(nested(round), expression, values);
 
         let updates = json!({ "v": { "Action": "PUT", "Value": v } });
         let input = json!({ "Key": key("legacy-updated", 0), "AttributeUpdates": updates });
-        self.send(
-            "UpdateItem",
-            input,
-            &[plain("legacy-updated", 0, round)],
-            &[],
-        );
+        let result = plain("legacy-updated", 0, round);
+        self.send("UpdateItem", input, &[result], &[]);
     }
 
     fn write_several(&mut self, round: usize) {
