@@ -14,7 +14,8 @@ use crate::case::Case;
 use crate::finding::{Finding, Kind, Tier, WrongPart};
 pub use crate::verdict::trail::CheckId;
 use crate::verdict::trail::{Ending, Subject};
-use crate::verdict::{CaseResult, Verdict};
+use crate::verdict::{CaseResult, Trail, Verdict};
+use crate::words::{self, plain_names};
 use lookback_gate::baseline::table::{Loss, Row};
 pub use places::is_selective;
 use places::{FORMAT, ITEMS};
@@ -25,6 +26,7 @@ pub use results::{Checked, Difference, Results};
 pub struct Defect {
     /// What has found it, perhaps among others.
     pub finding: Arc<Finding>,
+    /// Its position among the parts of that finding, if it is one of them.
     part: Option<usize>,
 }
 
@@ -42,7 +44,8 @@ impl Defect {
     pub fn example(&self) -> Finding {
         let mut finding = Finding::clone(&self.finding);
         if let Some(part) = self.part() {
-            (finding.wanted, finding.got) = (part.wanted.clone(), part.got.clone());
+            finding.wanted = part.wanted.clone();
+            finding.got = part.got.clone();
         }
         finding
     }
@@ -55,77 +58,76 @@ pub struct Examined {
     pub results: Results<Defect>,
 }
 
+/// Adds a finding to the result of its check.
+fn add_finding(checks: &mut BTreeMap<CheckId, Checked<Defect>>, finding: &Finding, trail: &Trail) {
+    // That a job has not returned its items is the defect of the step that has failed.
+    if finding.kind == Kind::NotReturned {
+        return;
+    }
+    let Some(tier) = finding.tier() else { return };
+    let id = CheckId::of(finding);
+    let is_of_step = id.subject == Subject::Step;
+    let is_blocking = is_of_step && trail.blocking_steps.contains(&id.position);
+    let is_last = is_of_step && trail.ending == Some(Ending::At(id.position.clone()));
+    let is_status = finding.pointer().is_some_and(|it| it.ends_with("Status"));
+    let has_failed = is_status && finding.got.string().is_some_and(|it| it == "FAILED");
+    let is_incidental = id.is_incidental();
+    let exchange = trail.exchanges.get(&id.position);
+    let finding = Arc::new(finding.clone());
+    let checked = checks.entry(id).or_default();
+    let (admitted, tier) = if is_blocking {
+        (Loss::All, Tier::Data)
+    } else if is_last {
+        (Loss::All, tier.min(Tier::Behaviour))
+    } else if has_failed {
+        (Loss::Part, tier.min(Tier::Behaviour))
+    } else {
+        return places::add(checked, &finding, tier, exchange, is_incidental);
+    };
+    // A step that admits a loss is wrong as a whole.
+    checked.admitted = checked.admitted.max(admitted);
+    let part = None;
+    checked.add(Vec::new(), Row::Field, tier, Defect { finding, part });
+}
+
+/// The result of each check that a run has made.
+fn checks_of(run: &CaseResult) -> BTreeMap<CheckId, Checked<Defect>> {
+    let trail = &run.trail;
+    let mut checks = BTreeMap::new();
+    // A run that has come to its end and has no verdict, such as by a clock that stood, has withdrawn all its results.
+    if run.verdict == Verdict::Indeterminate && trail.ending.is_none() {
+        return checks;
+    }
+    let reported = run.failure.iter().flat_map(|it| it.counted());
+    for finding in reported.chain(&trail.further_findings) {
+        add_finding(&mut checks, finding, trail);
+    }
+    for (id, check) in &trail.checks {
+        if !check.has_findings || checks.contains_key(id) {
+            let keys = check.unchecked_keys.iter();
+            let keys = keys.map(|it| vec![ITEMS.to_owned(), it.clone()]);
+            checks.entry(id.clone()).or_default().unchecked = keys.collect();
+        }
+    }
+    for position in &trail.unread_exports {
+        if let Some(checked) = checks.get_mut(&CheckId::of_step(position)) {
+            checked.unchecked.insert(vec![FORMAT.to_owned()]);
+        }
+    }
+    for job in &trail.jobs {
+        jobs::note_loss(job, &mut checks);
+    }
+    checks
+}
+
 impl Examined {
     pub fn new(run: CaseResult) -> Self {
-        let (trail, mut checks) = (&run.trail, BTreeMap::<_, Checked<_>>::new());
-        let reported = run.failure.iter().flat_map(|it| it.counted());
-        // That a job has not returned its items is the defect of the step that has failed.
-        let findings = reported.chain(&trail.further_findings);
-        for finding in findings.filter(|it| it.kind != Kind::NotReturned) {
-            let Some(tier) = finding.tier() else { continue };
-            let id = CheckId::of(finding);
-            let is_of_step = id.subject == Subject::Step;
-            let is_blocking = is_of_step && trail.blocking_steps.contains(&id.position);
-            let is_last = trail.ending == Some(Ending::At(id.position.clone()));
-            let has_failed = finding.pointer().is_some_and(|it| it.ends_with("Status"))
-                && finding.got.string().is_some_and(|it| it == "FAILED");
-            let admitted = match (is_blocking || (is_of_step && is_last), has_failed) {
-                (true, _) => Loss::All,
-                (_, true) => Loss::Part,
-                _ => Loss::Nothing,
-            };
-            let (is_incidental, finding) = (id.is_incidental(), Arc::new(finding.clone()));
-            let exchange = trail.exchanges.get(&id.position);
-            let checked = checks.entry(id).or_default();
-            checked.admitted = checked.admitted.max(admitted);
-            if admitted == Loss::Nothing {
-                places::add(checked, &finding, tier, exchange, is_incidental);
-            } else {
-                let tier = if is_blocking {
-                    Tier::Data
-                } else {
-                    tier.min(Tier::Behaviour)
-                };
-                checked.add(
-                    Vec::new(),
-                    Row::Field,
-                    tier,
-                    Defect {
-                        finding,
-                        part: None,
-                    },
-                );
-            }
-        }
-        // A run that has come to its end and has no verdict, such as by a clock that stood, has withdrawn all its results.
-        let is_withdrawn = run.verdict == Verdict::Indeterminate && trail.ending.is_none();
-        if is_withdrawn {
-            checks.clear();
-        }
-        for (id, check) in trail.checks.iter().filter(|_| !is_withdrawn) {
-            if !check.has_findings || checks.contains_key(id) {
-                let keys = check.unchecked_keys.iter();
-                let keys = keys.map(|it| vec![ITEMS.to_owned(), it.clone()]);
-                checks.entry(id.clone()).or_default().unchecked = keys.collect();
-            }
-        }
-        for position in &trail.unread_exports {
-            if let Some(checked) = checks.get_mut(&CheckId::of_step(position)) {
-                checked.unchecked.insert(vec![FORMAT.to_owned()]);
-            }
-        }
-        for job in &trail.jobs {
-            jobs::note_loss(job, &mut checks);
-        }
-        let (omitted, calls) = (trail.omitted_indexes.clone(), trail.calls.clone());
-        Self {
-            results: Results {
-                checks,
-                omitted,
-                calls,
-            },
-            run,
-        }
+        let results = Results {
+            checks: checks_of(&run),
+            omitted: run.trail.omitted_indexes.clone(),
+            calls: run.trail.calls.clone(),
+        };
+        Self { run, results }
     }
 
     /// Whether the run has ended for no defect that it has shown, and not by mere latency.
@@ -171,16 +173,17 @@ impl Examined {
     /// Why the run has ended early, for people.
     pub fn why_ended(&self) -> String {
         let failure = self.run.failure.as_ref();
-        let ending = failure.and_then(|it| it.ending()).map(|it| it.1.to_owned());
+        if let Some((_, why)) = failure.and_then(|it| it.ending()) {
+            return plain_names(why);
+        }
+        if let Some(why) = &self.run.reason {
+            return plain_names(why);
+        }
         let mut checks = self.results.checks.values();
-        let fatal = checks
-            .find(|it| it.admitted == Loss::All)
-            .and_then(|it| it.at(&[]));
-        let finding = fatal
-            .map(|it| &*it.finding)
-            .or(failure.and_then(|it| it.first()));
-        let why = ending.or(self.run.reason.clone());
-        crate::words::plain_names(&why.or(finding.map(crate::words::cause)).unwrap_or_default())
+        let fatal = checks.find(|it| it.admitted == Loss::All);
+        let fatal = fatal.and_then(|it| it.at(&[])).map(|it| &*it.finding);
+        let finding = fatal.or(failure.and_then(|it| it.first()));
+        plain_names(&finding.map(words::cause).unwrap_or_default())
     }
 }
 

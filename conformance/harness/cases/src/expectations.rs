@@ -26,10 +26,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::Path;
 
-use lookback_client::Need;
+use lookback_client::{Need, shortened};
 use serde::{Deserialize, Serialize};
 
 use crate::case::Case;
+pub use crate::case::OWN;
 use crate::corpus::{CorpusError, Source};
 use crate::finding::{Findings, Tier};
 use crate::verdict::reason::ReasonKind;
@@ -41,8 +42,9 @@ pub use policy::{Policy, Policy as Criteria};
 pub use ran::RecordedVerdict;
 pub use standing::Standing;
 
-/// The id prefix of cases that users supply with `--case-file`, as opposed to built-in ones.
-pub const OWN: &str = crate::case::OWN;
+/// The version of the format of these files.
+const VERSION: u32 = 1;
+const REASON_CHARS_MAX: usize = 300;
 
 /// An expectation file: the cases that one target is known not to pass.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -146,8 +148,7 @@ impl Expectations {
     }
 
     fn parse(display_path: &str, text: &str) -> Result<Self, CorpusError> {
-        // 1 is the newest format version.
-        lookback_files::read(text, 1).map_err(|error| CorpusError::Malformed {
+        lookback_files::read(text, VERSION).map_err(|error| CorpusError::Malformed {
             path: display_path.to_owned(),
             reason: error.to_string(),
         })
@@ -167,14 +168,12 @@ impl Expectations {
     /// The folder cannot be read.
     pub fn names(source: &Source) -> Result<Vec<String>, CorpusError> {
         let files = source.files("targets")?;
-        Ok(files
+        let paths = files
             .iter()
-            .map(|(path, _)| {
-                path.trim_start_matches("targets/")
-                    .trim_end_matches(".json")
-                    .to_owned()
-            })
-            .collect())
+            .map(|(path, _)| path.trim_start_matches("targets/"));
+        Ok(Vec::from_iter(
+            paths.map(|it| it.trim_end_matches(".json").to_owned()),
+        ))
     }
 
     /// Serialises the file in a canonical form, so that diffs are readable.
@@ -198,11 +197,10 @@ impl Expectations {
             .retain(|id, _| id.starts_with(OWN) || ids.contains(id.as_str()));
         self.note_catalogue(ids);
         for run in self.without_doubtful_passes(runs, cases).iter() {
-            let known = self.expectations.get(&run.id);
+            let is_known_failure = self.listed_verdict(&run.id) == Verdict::Fail;
             let keeps_entry = run.verdict == Verdict::Pending
                 || run.is_faulty_case()
-                || (known.is_some_and(|known| known.verdict == Verdict::Fail)
-                    && self.timed_out_at_known_failure(run));
+                || (is_known_failure && self.timed_out_at_known_failure(run));
             match run.verdict {
                 _ if keeps_entry => {}
                 Verdict::Unspecified if run.is_not_shown() => self.record_expected(run, prefix),
@@ -225,13 +223,11 @@ impl Expectations {
 
     /// Sets the expected verdict of a case, and the known differences of its failure. A pass removes the case from the file.
     pub fn expect(&mut self, id: &str, expected: Expected, failure: Option<&Findings>) {
-        match failure {
-            Some(failure) => self
-                .differences
-                .entry(id.to_owned())
-                .or_default()
-                .update(failure),
-            None => drop(self.differences.remove(id)),
+        if let Some(failure) = failure {
+            let known = self.differences.entry(id.to_owned()).or_default();
+            known.update(failure);
+        } else {
+            self.differences.remove(id);
         }
         self.note_wrong_items(id, failure);
         self.revise_verdict(id, expected.verdict);
@@ -243,13 +239,10 @@ impl Expectations {
 
     /// Whether the file expects this verdict of the case, and the failure has no other differences than the known ones.
     pub fn expects(&self, id: &str, verdict: Verdict, failure: Option<&Findings>) -> bool {
-        let listed = self
-            .expectations
-            .get(id)
-            .map_or(Verdict::Pass, |it| it.verdict);
         // `Wording` is the least severe tier, so every difference counts.
         let compared = failure.and_then(|failure| self.compare(id, failure, Tier::Wording));
-        listed == verdict && compared.is_none_or(|(standing, _)| standing != Standing::Unexpected)
+        self.listed_verdict(id) == verdict
+            && compared.is_none_or(|(standing, _)| standing != Standing::Unexpected)
     }
 
     /// Compares a failure with the known one, as [`KnownDifferences::compare`] does; `None` if the file does not say how the case
@@ -260,51 +253,55 @@ impl Expectations {
         failure: &Findings,
         tier: Tier,
     ) -> Option<(Standing, Vec<Change>)> {
-        let listed = self.expectations.get(id)?;
-        let known = self
-            .differences
-            .get(id)
-            .filter(|_| listed.verdict == Verdict::Fail)?;
-        Some(known.compare(failure, tier))
+        let known = self.differences.get(id)?;
+        (self.listed_verdict(id) == Verdict::Fail).then(|| known.compare(failure, tier))
+    }
+
+    /// A case that is not listed is expected to pass.
+    fn listed_verdict(&self, id: &str) -> Verdict {
+        let listed = self.expectations.get(id);
+        listed.map_or(Verdict::Pass, |it| it.verdict)
     }
 
     /// Whether the run's time limit ended the case early, at a step that is known to fail (any step, if none is recorded).
     fn timed_out_at_known_failure(&self, run: &CaseResult) -> bool {
         let reason = run.reason.as_deref().unwrap_or_default();
-        run.is_cut_short()
-            && self
-                .differences
-                .get(&run.id)
-                .is_none_or(|known| known.explains_timeout(reason))
+        let known = self.differences.get(&run.id);
+        run.is_cut_short() && known.is_none_or(|it| it.explains_timeout(reason))
     }
 
     fn record_expected(&mut self, run: &CaseResult, prefix: &str) {
-        // A generated reason starts with `steps/`, and is replaced if the differences have changed. A hand-written one is kept.
-        let are_differences_unchanged = self.differences.contains_key(&run.id)
-            && self.expects(&run.id, run.verdict, run.failure.as_ref());
-        let is_kept = |known: &&Expected| {
-            let is_outdated = run.failure.is_some()
-                && known.reason.starts_with("steps/")
-                && !are_differences_unchanged;
-            // A case that lacked a clock may now be unsupported for another reason.
-            let is_about_setup = run.missed_transient_status()
-                || matches!(
-                    ReasonKind::parse(&known.reason),
-                    ReasonKind::Missing(_)
-                        | ReasonKind::RejectsValidToo
-                        | ReasonKind::TransientStatusMissed
-                );
-            known.verdict == run.verdict
-                && !known.reason.is_empty()
-                && !is_outdated
-                && !is_about_setup
+        let expected = match self.expectations.get(&run.id) {
+            Some(known) if self.keeps_reason(known, run) => known.clone(),
+            _ => Expected {
+                verdict: run.verdict,
+                reason: stable_reason(run, prefix),
+            },
         };
-        let known = self.expectations.get(&run.id).filter(is_kept).cloned();
-        let expected = known.unwrap_or_else(|| Expected {
-            verdict: run.verdict,
-            reason: stable_reason(run, prefix),
-        });
         self.expect(&run.id, expected, run.failure.as_ref());
+    }
+
+    /// Whether the `known` reason of a case still holds after this run.
+    fn keeps_reason(&self, known: &Expected, run: &CaseResult) -> bool {
+        if known.verdict != run.verdict || known.reason.is_empty() {
+            return false;
+        }
+        // A case that lacked a clock may now be unsupported for another reason.
+        let was_about_setup = matches!(
+            ReasonKind::parse(&known.reason),
+            ReasonKind::Missing(_)
+                | ReasonKind::RejectsValidToo
+                | ReasonKind::TransientStatusMissed
+        );
+        if was_about_setup || run.missed_transient_status() {
+            return false;
+        }
+        let is_hand_written = !known.reason.starts_with("steps/");
+        if is_hand_written || run.failure.is_none() {
+            return true;
+        }
+        self.differences.contains_key(&run.id)
+            && self.expects(&run.id, run.verdict, run.failure.as_ref())
     }
 }
 
@@ -315,7 +312,7 @@ fn stable_reason(run: &CaseResult, prefix: &str) -> String {
         Some(None) => String::new(),
         None => run.reason.clone().unwrap_or_default(),
     };
-    crate::pattern::difference::shortened(&without_run_prefix(&text, prefix), 300)
+    shortened(&without_run_prefix(&text, prefix), REASON_CHARS_MAX)
 }
 
 /// Removes the run-specific prefix of resource names: `lb-x1y2-17-music` becomes `music`.

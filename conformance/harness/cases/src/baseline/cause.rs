@@ -6,7 +6,7 @@ use crate::words;
 /// How many words of an error's message tell it from others. Its end often quotes the request.
 const MESSAGE_WORDS: usize = 14;
 
-/// What sets entries apart.
+/// Regressions with an equal cause are one entry of the report.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cause {
     /// A valid request of any operation is rejected with these words.
@@ -39,20 +39,19 @@ impl Cause {
         if let Some(cause) = rejected.or_else(|| Self::of_lost_check(lost_check?)) {
             return cause;
         }
-        let is_of_any_rule = finding.is_wrong_acceptance()
-            || finding.place == Place::Message
-            || (finding.shows_wrong_items()
-                && finding.blamed == Blamed::Step
-                && finding.is_of_call());
-        match finding
-            .wildcard_pointer()
-            .filter(|it| !it.is_empty() && !it.ends_with("Status"))
+        if let Some(pointer) = finding.wildcard_pointer()
+            && !pointer.is_empty()
+            && !pointer.ends_with("Status")
+            && finding.tier() != Some(Tier::Data)
         {
-            Some(pointer) if finding.tier() != Some(Tier::Data) => {
-                Self::Member(mask_volatile(&pointer))
-            }
-            _ => Self::Title(title, is_of_any_rule.then(|| clause.to_owned())),
+            return Self::Member(mask_volatile(&pointer));
         }
+        let is_wrong_read =
+            finding.shows_wrong_items() && finding.blamed == Blamed::Step && finding.is_of_call();
+        // The title of such a finding fits the defects of many clauses.
+        let is_general =
+            is_wrong_read || finding.is_wrong_acceptance() || finding.place == Place::Message;
+        Self::Title(title, is_general.then(|| clause.to_owned()))
     }
 
     pub fn of_lost_check(message: &str) -> Option<Self> {

@@ -18,12 +18,9 @@ const ITEM_COUNTS: [&str; 2] = [
 ];
 
 fn wrong_count(checked: &Checked<Defect>) -> Option<&Defect> {
-    let is_count = |it: &&Defect| {
-        it.finding
-            .pointer()
-            .is_some_and(|it| ITEM_COUNTS.contains(&it))
-    };
-    checked.defects().into_iter().find(is_count)
+    let is_count = |pointer: &str| ITEM_COUNTS.contains(&pointer);
+    let mut defects = checked.defects().into_iter();
+    defects.find(|it| it.finding.pointer().is_some_and(is_count))
 }
 
 /// Notes in each result of a job what the job has lost. Its own count tells that only if its items are not compared.

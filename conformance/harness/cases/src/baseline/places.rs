@@ -1,4 +1,5 @@
-//! Where in its result a finding is wrong, and which row of the [table](lookback_gate::baseline::table) applies there.
+//! Gives each finding an *address*, such as `response/body/Count` or `items/KEY/name`, by which the runs of two builds are compared.
+//! It also chooses the row of the [table](lookback_gate::baseline::table) that says which of two defects at one address is worse.
 
 use std::sync::Arc;
 
@@ -14,6 +15,10 @@ pub(super) const FORMAT: &str = "format";
 const RESPONSE: &str = "response";
 /// Stands for any element of a list, whose order may be another on each build.
 const ELEMENT: &str = "*";
+/// The address of an item is [`ITEMS`] and its key.
+const ITEM_DEPTH: usize = 2;
+/// In an address, the name of a field of the response comes after [`RESPONSE`] and `body`.
+const FIELD_POSITION: usize = 2;
 /// The fields by which a read asks for something else than the items as its table or index holds them.
 const SELECTORS: [&str; 9] = [
     "AttributesToGet",
@@ -52,45 +57,48 @@ pub(super) fn add(
         false => Row::Item { depth, damage },
     };
     for (position, part) in finding.parts.iter().enumerate() {
-        let below = Vec::from_iter(part.key.iter().chain(&part.within).cloned());
-        let whole = (!below.is_empty()).then(|| ITEMS.to_owned());
-        checked.add(
-            whole.into_iter().chain(below).collect(),
-            of_item(2, part.damage),
-            tier,
-            defect(Some(position)),
-        );
+        let mut address = Vec::from_iter(part.key.iter().chain(&part.within).cloned());
+        if !address.is_empty() {
+            address.insert(0, ITEMS.to_owned());
+        }
+        let row = of_item(ITEM_DEPTH, part.damage);
+        checked.add(address, row, tier, defect(Some(position)));
     }
     if !finding.parts.is_empty() {
         // An export with wrong items is not matched with its pattern.
-        let is_export = finding.step.kind == StepKind::Export;
-        return checked
-            .unchecked
-            .extend(is_export.then(|| vec![RESPONSE.to_owned()]));
+        if finding.step.kind == StepKind::Export {
+            checked.unchecked.insert(vec![RESPONSE.to_owned()]);
+        }
+        return;
     }
     let address = address(finding);
     let element = address.iter().position(|it| it == ELEMENT);
-    let row = match address.get(2).map(String::as_str) {
+    let row = match address.get(FIELD_POSITION).map(String::as_str) {
         Some("Count") if !exchange.is_none_or(counts_its_items) => Row::Field,
         Some("LastEvaluatedKey") => Row::Derived,
         _ if tier == Tier::Data && finding.got != Got::OtherFormat => {
             // The number of a wrong element says nothing about which one it is.
             let damage = element.map_or(Damage::Changed, |_| Damage::Other);
-            of_item(element.unwrap_or(2) + 1, damage)
+            of_item(element.unwrap_or(FIELD_POSITION) + 1, damage)
         }
         _ => Row::Field,
     };
     // Each wrong element is a place of its own, unless timing decides how often it is seen.
-    let numbered = (0..).map(|number| {
-        let name = |it: &String| match it == ELEMENT {
-            true => format!("{it}{number}"),
-            false => it.clone(),
-        };
-        Vec::from_iter(address.iter().map(name))
+    let is_numbered = element.is_some() && !is_incidental;
+    let mut number = 0;
+    while is_numbered && checked.at(&numbered(&address, number)).is_some() {
+        number += 1;
+    }
+    checked.add(numbered(&address, number), row, tier, defect(None));
+}
+
+/// The address with this number after each [`ELEMENT`].
+fn numbered(address: &[String], number: usize) -> Address {
+    let parts = address.iter().map(|part| match part.as_str() {
+        ELEMENT => format!("{ELEMENT}{number}"),
+        _ => part.clone(),
     });
-    let mut free =
-        numbered.filter(|it| is_incidental || element.is_none() || checked.at(it).is_none());
-    checked.add(free.next().unwrap_or_default(), row, tier, defect(None));
+    parts.collect()
 }
 
 /// Whatever read shows the loss of a path, those are items that a recovery had to bring back.
@@ -131,11 +139,8 @@ fn address(finding: &Finding) -> Address {
         _ if finding.wanted == Wanted::ReadableFiles => vec![],
         Place::Member(_) if !pointer.is_empty() || lacks_element => {
             let element = lacks_element.then_some(ELEMENT);
-            [RESPONSE, "body"]
-                .into_iter()
-                .chain(fields)
-                .chain(element)
-                .collect()
+            let body = [RESPONSE, "body"].into_iter();
+            body.chain(fields).chain(element).collect()
         }
         Place::Error | Place::Status if is_other_error => vec![RESPONSE],
         Place::Message => vec![RESPONSE, "message"],

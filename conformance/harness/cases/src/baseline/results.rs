@@ -67,20 +67,21 @@ impl<D> Results<D> {
     /// This run's result of the check that `other` has made, if it has done the same work.
     fn result<'a>(&'a self, id: &CheckId, other: &Self) -> Option<&'a Checked<D>> {
         let is_same_work = self.omitted == other.omitted || id.position.is_empty();
-        // A response that this run has not got is not right about anything.
-        let has_same_responses = || match &id.subject {
+        if !is_same_work {
+            return None;
+        }
+        if let Some(own) = self.checks.get(id) {
+            return Some(own);
+        }
+        // An incidental check has a result only where it fails. It has passed if this run has got the same responses.
+        if !id.is_incidental() || self.checks.is_empty() || !self.has_come_as_far_as(other) {
+            return None;
+        }
+        let has_same_responses = match &id.subject {
             Subject::Calls(operation) => self.calls.cover(&other.calls, operation),
             _ => true,
         };
-        let has_passed = || {
-            id.is_incidental()
-                && !self.checks.is_empty()
-                && self.has_come_as_far_as(other)
-                && has_same_responses()
-        };
-        let own = self.checks.get(id);
-        own.or_else(|| has_passed().then_some(const { &Checked::RIGHT }))
-            .filter(|_| is_same_work)
+        has_same_responses.then_some(const { &Checked::RIGHT })
     }
 
     /// Whether both runs have a result of this check.
@@ -120,7 +121,8 @@ impl<D> Results<D> {
     /// How bad one result of a repetition is, beyond that of the baseline's first run. `first` has the first run of the baseline
     /// and that of the change. `None` if the repetition has not made the check.
     pub fn badness_beyond(&self, id: &CheckId, first: [&Self; 2], tier: Tier) -> Option<Badness> {
-        let [own, baseline, suspect] = [self, first[0], first[1]].map(|it| it.result(id, first[1]));
+        let [baseline, change] = first;
+        let [own, baseline, suspect] = [self, baseline, change].map(|it| it.result(id, change));
         Some(own?.badness_beyond([baseline?, suspect?], tier))
     }
 }

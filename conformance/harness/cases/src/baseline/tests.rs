@@ -256,19 +256,12 @@ fn no_repaired_field_pays_for_a_lost_item_and_each_element_is_a_place() {
 
 #[test]
 fn responses_are_compared_field_by_field() {
-    let expectation = json!({ "body": { "A": { "B": 1, "C": 1 } } });
+    let both = |b| json!({ "A": { "B": b, "C": 1 } });
+    let expectation = json!({ "body": both(1) });
     for (baseline, change, is_expected_worse) in [
-        (
-            json!({ "A": { "B": 2, "C": 1 } }),
-            json!({ "A": { "B": 2 } }),
-            true,
-        ),
-        (
-            json!({ "A": { "B": 2, "C": 1 } }),
-            json!({ "A": { "B": 3, "C": 1 } }),
-            false,
-        ),
-        (json!({ "A": { "B": 2, "C": 1 } }), json!({}), true),
+        (both(2), json!({ "A": { "B": 2 } }), true),
+        (both(2), both(3), false),
+        (both(2), json!({}), true),
         (json!({}), json!({ "A": { "B": 2 } }), false),
     ] {
         let [before, now] = [&baseline, &change].map(|it| call(&expectation, 200, it));

@@ -1,4 +1,4 @@
-//! How a failure differs from the known one.
+//! Compares the failure of a case with the one that its file of expectations lists: which differences are new, and which are gone.
 
 use super::Standing;
 use schemars::JsonSchema;
@@ -52,8 +52,9 @@ impl KnownDifferences {
     pub fn compare(&self, failure: &Findings, tier: Tier) -> (Standing, Vec<Change>) {
         let found = Self::exactly(failure.counted());
         let findings = failure.counted();
-        let early_end = findings.iter().copied().find(|it| {
-            it.early_end_verdict() == Some(Verdict::Indeterminate) || it.is_missed_status()
+        let early_end = findings.iter().copied().find(|finding| {
+            finding.early_end_verdict() == Some(Verdict::Indeterminate)
+                || finding.is_missed_status()
         });
         let is_in_scope = |entry: &Entry| match entry.tier {
             Some(entry_tier) => entry_tier <= tier,
@@ -69,26 +70,24 @@ impl KnownDifferences {
             .filter(|it| is_in_scope(it))
             .filter(|entry| !was_unseen(entry) && !self.is_excused(entry, &findings))
             .collect();
-        let all = failure.0.iter().enumerate();
-        let counted = all.filter(|(_, it)| !new.is_empty() && findings.contains(it));
-        let mut changes = Vec::from_iter(counted.filter_map(|(position, finding)| {
+        let mut changes = Vec::new();
+        for (position, finding) in failure.0.iter().enumerate() {
+            if new.is_empty() || !findings.contains(&finding) {
+                continue;
+            }
             let own = Entry::all_of(finding);
-            let entry = new.iter().find(|it| {
-                own.iter()
-                    .any(|own| own.is_like(it) && own.blamed == it.blamed)
-            })?;
-            let counts = self.counts(entry, &findings);
-            Some(Change::New { position, counts })
-        }));
+            let is_own = |entry: &Entry| own.iter().any(|it| it.is_same(entry));
+            if let Some(entry) = new.iter().find(|it| is_own(it)) {
+                let counts = self.counts(entry, &findings);
+                changes.push(Change::New { position, counts });
+            }
+        }
         if early_end.is_none() {
             // An entry that is no longer true would hide a recurrence of that data loss.
-            let gone = self
-                .data_entries_missing_from(&found)
-                .map(|it| Change::Gone {
-                    step: it.blamed_step(),
-                    pointer: it.pointer.clone(),
-                });
-            changes.extend(gone);
+            for gone in self.data_entries_missing_from(&found) {
+                let (step, pointer) = (gone.blamed_step(), gone.pointer.clone());
+                changes.push(Change::Gone { step, pointer });
+            }
         }
         changes.dedup();
         let is_known = |early_end: &Finding| {
@@ -130,28 +129,25 @@ impl KnownDifferences {
     /// Whether a difference in a response body, which has no entry of its own, is no change of the service. Differences in data
     /// are never excused.
     fn is_excused(&self, entry: &Entry, findings: &[&Finding]) -> bool {
-        let mut known = self
-            .entries()
-            .filter(|known| known.is_in_body() && known.step_name == entry.step_name);
-        // A background job may end before its first response.
-        let is_job_over = findings
-            .iter()
-            .any(|it| it.wanted.is_string("IN_PROGRESS") && it.step == entry.step);
-        let pointer = &entry.pointer;
-        let field = pointer.rsplit('/').next().unwrap_or_default();
-        match entry.is_in_body() {
-            false => false,
-            true if is_job_over && PROGRESS_FIELDS.contains(&field) => true,
-            true => known.any(|known| {
-                // A field that was absent and is now present, though wrong, is no step down.
-                let was_absent = known.is_absent()
-                    && !known.is_like(entry)
-                    && format!("{pointer}/").starts_with(&format!("{}/", known.pointer));
-                // What a listing returns in place of the right entries depends on what other cases have left there.
-                was_absent
-                    || (known.is_about_choice_of_entries() && entry.is_about_choice_of_entries())
-            }),
+        if !entry.is_in_body() {
+            return false;
         }
+        // A background job may end before its first response.
+        let mut of_step = findings.iter().filter(|it| it.step == entry.step);
+        let is_job_over = of_step.any(|it| it.wanted.is_string("IN_PROGRESS"));
+        let field = entry.pointer.rsplit('/').next().unwrap_or_default();
+        if is_job_over && PROGRESS_FIELDS.contains(&field) {
+            return true;
+        }
+        let of_step = self.entries().filter(|it| it.step_name == entry.step_name);
+        of_step.filter(|it| it.is_in_body()).any(|known| {
+            // A field that was absent and is now present, though wrong, is no step down.
+            let is_within =
+                format!("{}/", entry.pointer).starts_with(&format!("{}/", known.pointer));
+            let was_absent = known.is_absent() && !known.is_like(entry) && is_within;
+            // What a listing returns in place of the right entries depends on what other cases have left there.
+            was_absent || (known.is_about_choice_of_entries() && entry.is_about_choice_of_entries())
+        })
     }
 }
 

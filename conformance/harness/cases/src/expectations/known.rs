@@ -62,13 +62,15 @@ impl Entry {
     /// whole, in the cursor, or in the ARN of an entry.
     pub(super) fn is_about_choice_of_entries(&self) -> bool {
         let is_cursor = |name: &str| name == "NextToken" || name.starts_with("LastEvaluated");
-        is_listing(self.step.operation())
-            && match Vec::from_iter(self.pointer.split('/').skip(1)).as_slice() {
-                [field] => !self.is_absent() || is_cursor(field),
-                [_, "*"] => true,
-                [_, "*", field] => !self.is_absent() && field.ends_with("Arn"),
-                _ => false,
-            }
+        if !is_listing(self.step.operation()) {
+            return false;
+        }
+        match Vec::from_iter(self.pointer.split('/').skip(1)).as_slice() {
+            [field] => !self.is_absent() || is_cursor(field),
+            [_, "*"] => true,
+            [_, "*", field] => !self.is_absent() && field.ends_with("Arn"),
+            _ => false,
+        }
     }
 
     /// Whether the blame of this known entry allows for that of a found one. Items that the live table had wrong do not allow
@@ -91,12 +93,10 @@ impl KnownDifferences {
     /// The differences of a failure, with large counts rounded up.
     pub fn of(failure: &Findings) -> Self {
         let mut known = Self::exactly(failure.counted());
-        for (_, count) in known
-            .0
-            .values_mut()
-            .filter(|(it, count)| it.is_rounded(*count))
-        {
-            *count = 10_u64.saturating_pow((*count - 1).ilog10() + 1);
+        for (entry, count) in known.0.values_mut() {
+            if entry.is_rounded(*count) {
+                *count = 10_u64.saturating_pow((*count - 1).ilog10() + 1);
+            }
         }
         known
     }
@@ -130,11 +130,10 @@ impl KnownDifferences {
         self.0.values().map(|(entry, _)| entry)
     }
 
-    /// Forgets who is blamed.
     pub(crate) fn forget_blame(&mut self) {
-        self.0
-            .values_mut()
-            .for_each(|(it, _)| it.blamed = Blamed::Step);
+        for (entry, _) in self.0.values_mut() {
+            entry.blamed = Blamed::Step;
+        }
     }
 
     /// The sum of the counts of some entries; `None` if there is no such entry.
@@ -193,7 +192,8 @@ impl KnownDifferences {
     /// Whether a failure shows a loss of data that is not among the known differences: wrong items, or a restore, export or
     /// import that was accepted and then failed.
     pub(crate) fn misses_loss_of(&self, failure: &Findings) -> bool {
-        let (mut findings, was_accepted) = (failure.counted(), failure.error().is_none());
+        let was_accepted = failure.error().is_none();
+        let mut findings = failure.counted();
         findings
             .retain(|it| it.shows_wrong_items() || (was_accepted && it.kind == Kind::NotReturned));
         let found = Self::exactly(findings);
@@ -212,21 +212,14 @@ impl KnownDifferences {
     /// entries are kept as well. Rounded counts, which depend on timing, never decrease.
     pub(crate) fn update(&mut self, failure: &Findings) {
         let mut found = Self::of(failure);
-        for (entry, count) in found
-            .0
-            .values_mut()
-            .filter(|(it, count)| it.is_rounded(*count))
-        {
-            *count = self
-                .sum(|it| it.is_like(entry) && it.blamed == entry.blamed)
-                .unwrap_or(0)
-                .max(*count);
+        for (entry, count) in found.0.values_mut() {
+            if entry.is_rounded(*count) {
+                let known_count = self.sum(|it| it.is_same(entry)).unwrap_or(0);
+                *count = known_count.max(*count);
+            }
         }
-        if failure
-            .counted()
-            .iter()
-            .any(|it| self.explains_timeout(it.why_unchecked()))
-        {
+        let mut findings = failure.counted().into_iter();
+        if findings.any(|it| self.explains_timeout(it.why_unchecked())) {
             found.0.retain(|_, (entry, _)| entry.tier.is_some());
             self.0.extend(found.0);
         } else {

@@ -22,12 +22,14 @@ impl Expectations {
                 && let Some(reason) = self.doubt(&run.id, runs, cases)
                 && let Some(run) = checked.to_mut().get_mut(index)
             {
-                (run.verdict, run.reason) = (Verdict::Unsupported, Some(reason));
+                run.verdict = Verdict::Unsupported;
+                run.reason = Some(reason);
             }
         }
         checked
     }
 
+    /// Why the pass of the case `id` proves nothing, if another of the `runs` shows that.
     fn doubt(&self, id: &str, runs: &[CaseResult], cases: &[Case]) -> Option<String> {
         let listed = self.expectations.get(id)?;
         // Once an update has accepted the wrong rejection, the doubt lasts as long as that does.
@@ -37,10 +39,8 @@ impl Expectations {
         }
         let case = cases.iter().find(|case| case.id == id)?;
         runs.iter().find_map(|other| {
-            let is_new = |it: &Finding| {
-                let known = self.differences.get(&other.id);
-                !known.is_some_and(|known| known.has(it))
-            };
+            let known = self.differences.get(&other.id);
+            let is_new = |finding: &Finding| !known.is_some_and(|it| it.has(finding));
             let mut findings = other.failure.as_ref()?.counted().into_iter();
             let rejection = findings.find(|it| {
                 it.is_wrong_rejection() && expects_error_of(case, it) && (was_doubted || is_new(it))

@@ -1,6 +1,6 @@
 //! Which items a known failure has wrong, so that the example of a larger loss is a new one. No verdict depends on it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Expectations;
 use super::changes::Change;
@@ -31,32 +31,30 @@ impl Expectations {
         let Some(known) = self.wrong_items.get(id) else {
             return;
         };
-        let (mut steps, mut known_positions) = (BTreeSet::new(), BTreeSet::new());
+        let mut steps_with_new_item = BTreeSet::new();
+        // The step of each finding whose items are all known, by its position.
+        let mut all_known = BTreeMap::new();
         for change in changes.iter() {
             if let Change::New { position, .. } = change
-                && let Some(finding) = failure
-                    .0
-                    .get_mut(*position)
-                    .filter(|it| !it.items.is_empty())
+                && let Some(finding) = failure.0.get_mut(*position)
+                && !finding.items.is_empty()
             {
-                let mut items = finding.items.iter();
-                match items
-                    .find(|it| !known.contains(&mark(finding, it)))
-                    .cloned()
-                {
-                    Some(new) => {
-                        (finding.wanted, finding.got) = (new.wanted, new.got);
-                        steps.insert(wording::step(finding))
-                    }
-                    None => known_positions.insert(*position),
-                };
+                let is_new = |it: &&WrongItem| !known.contains(&mark(finding, it));
+                if let Some(new) = finding.items.iter().find(is_new).cloned() {
+                    finding.wanted = new.wanted;
+                    finding.got = new.got;
+                    steps_with_new_item.insert(wording::step(finding));
+                } else {
+                    all_known.insert(*position, wording::step(finding));
+                }
             }
         }
-        changes.retain(|change| match change {
-            Change::New { position, .. } => !(failure.0.get(*position)).is_some_and(|it| {
-                known_positions.contains(position) && steps.contains(&wording::step(it))
-            }),
-            Change::Gone { step, .. } => !steps.contains(step),
+        changes.retain(|change| {
+            let step = match change {
+                Change::New { position, .. } => all_known.get(position),
+                Change::Gone { step, .. } => Some(step),
+            };
+            !step.is_some_and(|it| steps_with_new_item.contains(it))
         });
     }
 }

@@ -67,16 +67,14 @@ impl CaseAnalysis {
         let reason = run.reason.as_deref().unwrap_or_default();
         // An unspecified case ends at the first response that it does not expect. Its reason then names that step and mismatch
         // after "; recorded at ".
-        let first_mismatch = reason.split_once("; recorded at ").map(|it| it.1);
+        let first_mismatch = reason.split_once("; recorded at ").map(|(_, rest)| rest);
         let last_step = format!("steps/{} ", case.steps.len().saturating_sub(1));
         if run.verdict == Verdict::Unspecified
             && !run.is_not_shown()
             && first_mismatch.is_none_or(|it| it.starts_with(&last_step))
         {
-            let answers = run
-                .observed
-                .iter()
-                .map(|it| format!("{}: {}", it.step, it.answer));
+            let observed = run.observed.iter();
+            let answers = observed.map(|it| format!("{}: {}", it.step, it.answer));
             let last = first_mismatch.map_or_else(|| format!("question: {reason}"), str::to_owned);
             analysis.unspecified_case_answers = answers.chain([last]).collect();
         } else if case.unspecified.is_some() {
@@ -88,37 +86,35 @@ impl CaseAnalysis {
         {
             return analysis;
         }
-        let (model, journal) = (
-            Model::new(Settings {
-                choices: Choices::typical(),
-                ..Settings::default()
-            }),
-            JournalWriter::new(true),
-        );
-        // Resource names are padded to their recorded length, because error messages mention lengths and columns.
-        let recorded_prefix =
-            last_attempt_events(recorded).find_map(|it| it.input("prefix")?.as_str());
-        let id_chars = recorded_prefix
-            .unwrap_or_default()
-            .len()
-            .saturating_sub("lb--0".len());
-        let options = Options {
-            prefix: format!("lb-{}", "z".repeat(id_chars)),
-            ..Options::new()
-        };
-        drop(run_alone(&model, case.program(), 0, &options, &journal).await);
-        let model_events = journal.into_events();
+        let model_events = events_on_model(case, recorded).await;
         let model_answers = last_answers(&model_events);
         for (key, (request, answer)) in last_answers(recorded) {
             if let Some((_, expected)) = model_answers.get(&key) {
                 analysis.is_compared_with_model = true;
-                analysis
-                    .model_differences
-                    .extend(differences(request, answer, expected));
+                let lines = differences(request, answer, expected);
+                analysis.model_differences.extend(lines);
             }
         }
         analysis
     }
+}
+
+/// Runs a case on the reference model, and records that.
+async fn events_on_model(case: &Case, recorded: &[Event]) -> Vec<Event> {
+    let model = Model::new(Settings {
+        choices: Choices::typical(),
+        ..Settings::default()
+    });
+    // Resource names are padded to their recorded length, because error messages mention lengths and columns.
+    let prefix = last_attempt_events(recorded).find_map(|it| it.input("prefix")?.as_str());
+    let id_chars = prefix.map_or(0, str::len).saturating_sub("lb--0".len());
+    let options = Options {
+        prefix: format!("lb-{}", "z".repeat(id_chars)),
+        ..Options::new()
+    };
+    let journal = JournalWriter::new(true);
+    drop(run_alone(&model, case.program(), 0, &options, &journal).await);
+    journal.into_events()
 }
 
 /// The last DynamoDB exchange of each step and operation.
@@ -146,14 +142,11 @@ type ValuesByPath = BTreeMap<String, BTreeSet<String>>;
 fn flatten(path: &str, value: &Value, fields: &mut ValuesByPath) {
     match value {
         Value::Object(object) if !object.is_empty() || path.is_empty() => {
-            object.iter().for_each(|(name, value)| {
-                let name = if name.starts_with("lb-") || name.starts_with("arn:") {
-                    "~"
-                } else {
-                    name
-                };
+            for (name, value) in object {
+                let is_resource = name.starts_with("lb-") || name.starts_with("arn:");
+                let name = if is_resource { "~" } else { name };
                 flatten(&format!("{path}/{name}"), value, fields);
-            })
+            }
         }
         Value::Array(values) if !values.is_empty() => {
             values.iter().for_each(|value| flatten(path, value, fields))
@@ -171,15 +164,14 @@ fn flatten(path: &str, value: &Value, fields: &mut ValuesByPath) {
 
 /// The values as text, with `~` for the parts that vary between runs.
 fn format_masked(values: Option<&BTreeSet<String>>) -> String {
-    let masked = |text: &String| {
-        VOLATILE_TEXT
-            .as_ref()
-            .map_or_else(|| text.clone(), |it| it.replace_all(text, "~").into_owned())
+    let Some(values) = values else {
+        return "nothing".to_owned();
     };
-    values.map_or_else(
-        || "nothing".to_owned(),
-        |it| Vec::from_iter(BTreeSet::from_iter(it.iter().map(masked))).join(", "),
-    )
+    let masked = values.iter().map(|text| match &*VOLATILE_TEXT {
+        Some(volatile) => volatile.replace_all(text, "~").into_owned(),
+        None => text.clone(),
+    });
+    Vec::from_iter(BTreeSet::from_iter(masked)).join(", ")
 }
 
 /// One line for each difference between the service's and the model's response to a request.
@@ -211,19 +203,17 @@ fn differences(request: &RecordedRequest, service: &Received, model: &Received) 
         return vec![line("", &service, &model)];
     }
     // Listings include other cases' resources, and pages may end anywhere.
-    let is_page = request.operation.starts_with("List")
-        || (matches!(request.operation.as_str(), "Scan" | "Query")
-            && ["ExclusiveStartKey", "Segment", "Limit"]
-                .iter()
-                .any(|it| String::from_utf8_lossy(request.body.bytes()).contains(it)));
+    let body = String::from_utf8_lossy(request.body.bytes());
+    let is_partial = ["ExclusiveStartKey", "Segment", "Limit"]
+        .iter()
+        .any(|it| body.contains(it));
+    let is_paged = matches!(request.operation.as_str(), "Scan" | "Query");
+    let is_page = request.operation.starts_with("List") || (is_paged && is_partial);
     if (service.status == 200 && is_page) || is_large(service) || is_large(model) {
         return Vec::new();
     }
-    let mut paths: BTreeSet<&String> = found
-        .keys()
-        .chain(expected.keys())
-        .filter(|path| found.get(*path) != expected.get(*path))
-        .collect();
+    let mut paths = BTreeSet::from_iter(found.keys().chain(expected.keys()));
+    paths.retain(|path| found.get(*path) != expected.get(*path));
     // If a field such as `TableStatus` differs, report only that: the other differences follow from it.
     let is_status = |path: &&String| {
         path.ends_with("Status") && found.contains_key(*path) && expected.contains_key(*path)
@@ -241,48 +231,45 @@ fn differences(request: &RecordedRequest, service: &Received, model: &Received) 
 }
 
 /// Formats the analyses of all cases, given by id. Each difference from the model is listed once.
-pub(super) fn format_report(cases: &BTreeMap<String, CaseAnalysis>) -> String {
+pub(super) fn format_report<'a>(
+    cases: impl Iterator<Item = (&'a String, &'a CaseAnalysis)>,
+) -> String {
     let one_line = |text: &str| shortened(&text.replace('\n', " "), DISPLAYED_CHARS_MAX);
-    // For each difference: the first case that shows it, and the number of such cases.
-    let mut cases_by_difference: BTreeMap<&str, (&str, usize)> = BTreeMap::new();
+    let mut ids_by_difference = BTreeMap::<&str, Vec<&str>>::new();
     let (mut failed, mut answered, mut unanswered) = (Vec::new(), Vec::new(), Vec::new());
     for (id, case) in cases {
-        case.model_differences
-            .iter()
-            .for_each(|it| cases_by_difference.entry(it).or_insert((id, 0)).1 += 1);
+        for difference in &case.model_differences {
+            ids_by_difference.entry(difference).or_default().push(id);
+        }
         let line = |it: &String| format!("  {id}: {}\n", one_line(it));
         failed.extend(case.failure.iter().map(line));
         unanswered.extend(case.early_stop_reason.iter().map(line));
         if !case.unspecified_case_answers.is_empty() {
-            let model = match (
-                case.is_compared_with_model,
-                case.model_differences.is_empty(),
-            ) {
-                (false, _) => "not compared with the model",
-                (true, true) => "no difference from the model found",
-                (true, false) => "the model disagrees",
+            let model = match case.model_differences.is_empty() {
+                _ if !case.is_compared_with_model => "not compared with the model",
+                true => "no difference from the model found",
+                false => "the model disagrees",
             };
-            let answers: String = case
-                .unspecified_case_answers
-                .iter()
-                .map(|it| format!("      {}\n", one_line(it)))
-                .collect();
-            answered.push(format!("  {id} ({model})\n{answers}"));
+            let mut text = format!("  {id} ({model})\n");
+            for answer in &case.unspecified_case_answers {
+                text += &format!("      {}\n", one_line(answer));
+            }
+            answered.push(text);
         }
     }
-    let cases_by_difference =
-        cases_by_difference
-            .iter()
-            .map(|(difference, (id, count))| match count - 1 {
-                0 => format!("  {difference} ({id})\n"),
-                more => format!("  {difference} ({id} and {more} more)\n"),
-            });
+    let mut disagreed = Vec::new();
+    for (difference, ids) in ids_by_difference {
+        match ids.as_slice() {
+            [] => {}
+            [id] => disagreed.push(format!("  {difference} ({id})\n")),
+            [id, more @ ..] => {
+                disagreed.push(format!("  {difference} ({id} and {} more)\n", more.len()))
+            }
+        }
+    }
     [
         ("Cases whose expectations the service contradicts", failed),
-        (
-            "Answers in which the model disagrees",
-            cases_by_difference.collect(),
-        ),
+        ("Answers in which the model disagrees", disagreed),
         ("Unspecified cases that the run settles", answered),
         ("Unspecified cases that stay open", unanswered),
     ]

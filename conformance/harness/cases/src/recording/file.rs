@@ -20,11 +20,13 @@ use super::events::Event;
 use super::redact::Redactor;
 use crate::case::Case;
 use crate::finding::Verdict;
+use crate::gzip;
 use crate::sync::lock;
 use crate::verdict::CaseResult;
 
 pub(crate) const VERSION: u32 = 2;
 const PIECE_BYTES: u64 = 1 << 20;
+const ERROR_CHARS_MAX: usize = 300;
 
 /// The first line of a recording: what was tested, and the run's settings that affect verdicts.
 #[derive(Debug, Serialize, Deserialize)]
@@ -164,12 +166,8 @@ impl Recorder {
 
     /// Describes the first write error, if there was one.
     pub fn problem(&self) -> Option<String> {
-        self.error.get().map(|error| {
-            format!(
-                "the recording {} is incomplete: {error}",
-                self.path.display()
-            )
-        })
+        let (path, error) = (self.path.display(), self.error.get()?);
+        Some(format!("the recording {path} is incomplete: {error}"))
     }
 }
 
@@ -189,8 +187,7 @@ struct Lines {
 impl Lines {
     fn open(path: &Path) -> io::Result<Self> {
         let mut file = BufReader::new(File::open(path)?);
-        // 0x1f 0x8b is the magic number of gzip.
-        let bytes: Box<dyn Read + Send> = if file.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
+        let bytes: Box<dyn Read + Send> = if file.fill_buf()?.starts_with(&gzip::MAGIC) {
             Box::new(MultiGzDecoder::new(file))
         } else {
             Box::new(file)
@@ -230,10 +227,8 @@ impl Lines {
     }
 
     fn error(&self, why: impl ToString) -> CommandError {
-        let why = lookback_client::shortened(
-            &why.to_string().replace(" at line 1 column", " at column"),
-            300,
-        );
+        let why = why.to_string().replace(" at line 1 column", " at column");
+        let why = lookback_client::shortened(&why, ERROR_CHARS_MAX);
         CommandError(format!(
             "{}:{}: {why}; give a file that check --record wrote",
             self.path.display(),
@@ -267,11 +262,11 @@ impl Recording {
 
     /// The case that the entry just read carries.
     pub(crate) fn case_of(&self, entry: &RecordedCase) -> Result<Option<Case>, CommandError> {
-        let source = entry
-            .source
-            .as_ref()
-            .map(|it| crate::stored::carried_case(&entry.case, it.get()));
-        source.transpose().map_err(|why| self.lines.error(why))
+        let Some(source) = &entry.source else {
+            return Ok(None);
+        };
+        let case = crate::stored::carried_case(&entry.case, source.get());
+        case.map(Some).map_err(|why| self.lines.error(why))
     }
 
     pub(crate) fn next_entry(&mut self) -> Result<Option<RecordedCase>, CommandError> {

@@ -23,7 +23,11 @@ const NAMES: [&str; 4] = [
 const CHOSEN: [&str; 4] = ["BackupName", "IndexName", "S3Bucket", "S3KeyPrefix"];
 
 /// Calls `visit` for each string, with the name of its field.
-fn for_each_text(name: &str, value: &mut Value, visit: &mut impl FnMut(&str, &mut String)) {
+pub(super) fn for_each_text(
+    name: &str,
+    value: &mut Value,
+    visit: &mut impl FnMut(&str, &mut String),
+) {
     match value {
         Value::String(text) => visit(name, text),
         Value::Array(values) => (values.iter_mut()).for_each(|it| for_each_text(name, it, visit)),
@@ -69,11 +73,8 @@ impl Placeholders<'_> {
             let placeholder = format!("{:0112x}", self.tokens.len() + 1);
             self.tokens.entry(token).or_insert(placeholder);
         }
-        let lists = body
-            .as_object_mut()
-            .into_iter()
-            .flat_map(|it| it.values_mut());
-        for entry in lists.filter_map(Value::as_array_mut).flatten() {
+        let fields = body.as_object_mut().into_iter().flatten();
+        for entry in fields.filter_map(|(_, it)| it.as_array_mut()).flatten() {
             if entry.is_object() && self.has_foreign(entry) {
                 for_each_text("", entry, &mut |field, text| {
                     if CHOSEN.contains(&field) {
@@ -129,7 +130,7 @@ pub(super) fn hide(events: &mut [Event], prefix: &str) {
         tokens: BTreeMap::new(),
     };
     let mut names = BTreeSet::new();
-    let answers = listings.iter().filter_map(|it| it.1.as_ref().ok());
+    let answers = listings.iter().filter_map(|(_, it)| it.as_ref().ok());
     for mut body in answers.filter_map(|it| parsed(&it.body)) {
         for_each_text("", &mut body, &mut |field, text| {
             let name = name_in(field, text).filter(|_| placeholders.is_foreign(field, text));
@@ -138,9 +139,8 @@ pub(super) fn hide(events: &mut [Event], prefix: &str) {
     }
     for (number, name) in names.into_iter().enumerate() {
         let side = if *name < *prefix { "a" } else { "z" };
-        placeholders
-            .names
-            .insert(name, format!("{side}-hidden-{number:05}"));
+        let placeholder = format!("{side}-hidden-{number:05}");
+        placeholders.names.insert(name, placeholder);
     }
     for (request, answer) in &mut listings {
         edit(&mut request.body, |it| placeholders.hide_names(it));

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use super::events::Event;
+use super::foreign::for_each_text;
 use crate::journal::wire::{Received, RecordedBody, RecordedRequest};
 use crate::json::Json;
 
@@ -14,7 +15,6 @@ use lookback_formats::Md5;
 use regex::{Captures, Regex};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 
 use lookback_client::adapt_headers;
 
@@ -59,11 +59,9 @@ pub(crate) fn without_accounts(text: &str) -> String {
 
 /// Whether the account field of an ARN follows this text.
 fn precedes_arn_account(before: &str) -> bool {
-    before.ends_with(':')
-        && before
-            .rsplit(':')
-            .nth(4)
-            .is_some_and(|it| it.ends_with("arn"))
+    // `arn:PARTITION:SERVICE:REGION:`
+    let scheme = before.rsplit(':').nth(4);
+    before.ends_with(':') && scheme.is_some_and(|it| it.ends_with("arn"))
 }
 
 fn hex(text: &str) -> String {
@@ -75,16 +73,8 @@ fn map_strings<T: Serialize + DeserializeOwned>(
     value: &mut T,
     change: &mut dyn FnMut(&str) -> String,
 ) {
-    fn walk(value: &mut Value, change: &mut dyn FnMut(&str) -> String) {
-        match value {
-            Value::String(text) => *text = change(text),
-            Value::Array(values) => values.iter_mut().for_each(|it| walk(it, change)),
-            Value::Object(fields) => fields.values_mut().for_each(|it| walk(it, change)),
-            _ => {}
-        }
-    }
     let mut tree = serde_json::json!(value);
-    walk(&mut tree, change);
+    for_each_text("", &mut tree, &mut |_, text| *text = change(text));
     if let Ok(changed) = serde_json::from_value(tree) {
         *value = changed;
     }
@@ -228,10 +218,9 @@ impl Redactor {
                 text.replace(&old.to_base64(), &new.to_base64())
             });
             let (old, new) = (Md5::of(old), Md5::of(&new));
-            answer
-                .headers
-                .iter_mut()
-                .for_each(|(_, etag)| *etag = etag.replace(&old.to_hex(), &new.to_hex()));
+            for (_, etag) in &mut answer.headers {
+                *etag = etag.replace(&old.to_hex(), &new.to_hex());
+            }
             checksums.push((old, new));
         }
         if new != *old {

@@ -25,8 +25,8 @@ const NO_CASE: &str = "the case is not in the catalogue: give its --case-file or
 const IDS_CHARS_MAX: usize = 300;
 
 /// A line that names some cases; empty if there are none.
-fn note<'i>(text: &str, ids: impl Iterator<Item = &'i String>) -> String {
-    match Vec::from_iter(ids.map(String::as_str)).join(", ") {
+fn note(text: &str, ids: &BTreeSet<String>) -> String {
+    match Vec::from_iter(ids.iter().map(String::as_str)).join(", ") {
         ids if ids.is_empty() => ids,
         ids => format!("{text}: {}\n", shortened(&ids, IDS_CHARS_MAX)),
     }
@@ -58,6 +58,32 @@ pub struct Replay {
     pub text: String,
 }
 
+/// What the replay has made of one case.
+struct Replayed {
+    result: CaseResult,
+    recorded_verdict: Verdict,
+    /// Whether the recording gives the case a verdict.
+    is_recorded: bool,
+    /// The case of the recording, if that was tried in place of the given one.
+    carried: Option<Case>,
+    /// Whether no case fits the recorded requests, so that the recorded verdict stands.
+    keeps_verdict: bool,
+    analysis: Option<CaseAnalysis>,
+}
+
+impl Replayed {
+    fn without_entry(id: &str) -> Self {
+        Self {
+            result: CaseResult::unfinished(id),
+            recorded_verdict: Verdict::Indeterminate,
+            is_recorded: false,
+            carried: None,
+            keeps_verdict: false,
+            analysis: None,
+        }
+    }
+}
+
 impl Recording {
     /// Runs `cases` against the recorded responses. No request is sent, and waits take no time. A
     /// [placeholder](Case::placeholder) stands for the case that the recording carries.
@@ -69,117 +95,122 @@ impl Recording {
         cases: &[&Case],
         mut on_result: impl FnMut(&CaseResult),
     ) -> Result<Replay, CommandError> {
-        let (mut results, mut analyses) = (BTreeMap::new(), BTreeMap::new());
-        let (mut carried, mut not_replayed) = (BTreeMap::new(), BTreeSet::new());
+        let mut all = BTreeMap::new();
         while let Some(entry) = self.next_entry()? {
             let Some(case) = cases.iter().find(|case| case.id == entry.case) else {
                 continue;
             };
+            let replayed = self.replay_entry(case, &entry).await?;
             // A case that was rerun has several entries. The last one decides its result, but progress is reported only once.
-            carried.remove(&entry.case);
-            not_replayed.remove(&entry.case);
-            let mut run = match case.is_placeholder() {
-                true => Err(NO_CASE.to_owned()),
-                false => self.header.replay_case(case, &entry).await,
-            };
-            if run.is_err()
-                && let Some(own) = self.case_of(&entry)?.filter(|it| it.source != case.source)
-            {
-                run = self.header.replay_case(&own, &entry).await;
-                carried.insert(entry.case.clone(), own);
+            if !all.contains_key(&entry.case) {
+                on_result(&replayed.result);
             }
-            if run.is_err()
-                && let Some(recorded) = recorded_result(&self.header, &entry)
-            {
-                run = Ok(recorded);
-                not_replayed.insert(entry.case.clone());
-            }
-            let case = carried.get(&entry.case).unwrap_or(*case);
-            let is_recorded = run.is_ok();
-            let run = run.unwrap_or_else(|why| CaseResult::unfinished(&case.id).not_judged(why));
-            match not_replayed.contains(&entry.case) || case.is_placeholder() {
-                true => analyses.remove(&entry.case),
-                false => {
-                    let analysis = CaseAnalysis::of(case, &run, &entry.events).await;
-                    analyses.insert(entry.case.clone(), analysis)
-                }
-            };
-            if !results.contains_key(&entry.case) {
-                on_result(&run);
-            }
-            results.insert(entry.case, (run, entry.verdict, is_recorded));
+            all.insert(entry.case, replayed);
         }
         for case in cases {
-            results.entry(case.id.clone()).or_insert_with(|| {
-                (
-                    CaseResult::unfinished(&case.id),
-                    Verdict::Indeterminate,
-                    false,
-                )
-            });
+            let entry = all.entry(case.id.clone());
+            entry.or_insert_with(|| Replayed::without_entry(&case.id));
         }
-        let changed: Vec<String> = results
-            .values()
-            .filter(|(run, recorded_verdict, _)| run.verdict != *recorded_verdict)
-            .map(|(run, recorded_verdict, _)| {
-                format!(
-                    "  {}: recorded as {}, now {}\n",
-                    run.id,
-                    recorded_verdict.word(),
-                    run.verdict.word()
-                )
-            })
-            .collect();
-        let Header {
-            target,
-            region,
-            started,
-            lookback,
-            is_aws,
-            movable_clock,
-            prefix,
-            ..
-        } = self.header;
-        let non_aws_notice = if is_aws {
-            ""
-        } else {
-            "It was not recorded at AWS's own endpoints, so it is no evidence about DynamoDB.\n"
+        Ok(self.header.summary(all))
+    }
+
+    async fn replay_entry(
+        &mut self,
+        case: &Case,
+        entry: &RecordedCase,
+    ) -> Result<Replayed, CommandError> {
+        let mut run = match case.is_placeholder() {
+            true => Err(NO_CASE.to_owned()),
+            false => self.header.replay_case(case, entry).await,
         };
-        let notes = note(
-            "Changed or gone since, and judged by the case in the recording",
-            carried.keys().filter(|id| !not_replayed.contains(*id)),
-        ) + &note(
-            "Changed or gone since, and not judged again: these keep their recorded verdicts",
-            not_replayed.iter(),
-        );
-        Ok(Replay {
-            text: format!(
-                "Replay of {target} in {region}, recorded at {started} by lookback {lookback}.\n{non_aws_notice}{notes}\nVerdicts that differ from the recorded ones: {}\n{}{}\n",
-                changed.len(),
-                changed.concat(),
-                analysis::format_report(&analyses)
-            ),
-            target: TargetReport {
-                name: target,
-                url: None,
-                versions: Vec::new(),
-                movable_clock,
-            },
-            unrecorded: results
-                .values()
-                .filter(|(.., is_recorded)| !is_recorded)
-                .count(),
-            results: results.into_values().map(|(run, ..)| run).collect(),
-            carried: carried.into_values().collect(),
-            not_replayed,
-            changed,
-            is_aws,
-            prefix,
+        let mut carried = None;
+        if run.is_err()
+            && let Some(own) = self.case_of(entry)?.filter(|it| it.source != case.source)
+        {
+            run = self.header.replay_case(&own, entry).await;
+            carried = Some(own);
+        }
+        let mut keeps_verdict = false;
+        if run.is_err()
+            && let Some(recorded) = recorded_result(&self.header, entry)
+        {
+            run = Ok(recorded);
+            keeps_verdict = true;
+        }
+        let case = carried.as_ref().unwrap_or(case);
+        let is_recorded = run.is_ok();
+        let result = run.unwrap_or_else(|why| CaseResult::unfinished(&case.id).not_judged(why));
+        let analysis = match keeps_verdict || case.is_placeholder() {
+            true => None,
+            false => Some(CaseAnalysis::of(case, &result, &entry.events).await),
+        };
+        Ok(Replayed {
+            result,
+            recorded_verdict: entry.verdict,
+            is_recorded,
+            carried,
+            keeps_verdict,
+            analysis,
         })
     }
 }
 
 impl Header {
+    fn summary(self, mut all: BTreeMap<String, Replayed>) -> Replay {
+        let mut changed = Vec::new();
+        for (id, case) in &all {
+            let (before, now) = (case.recorded_verdict.word(), case.result.verdict.word());
+            if case.result.verdict != case.recorded_verdict {
+                changed.push(format!("  {id}: recorded as {before}, now {now}\n"));
+            }
+        }
+        let ids = |is_meant: fn(&Replayed) -> bool| {
+            let meant = all.iter().filter(|(_, it)| is_meant(it));
+            BTreeSet::from_iter(meant.map(|(id, _)| id.clone()))
+        };
+        let not_replayed = ids(|it| it.keeps_verdict);
+        let mut text = format!(
+            "Replay of {} in {}, recorded at {} by lookback {}.\n",
+            self.target, self.region, self.started, self.lookback
+        );
+        if !self.is_aws {
+            text += "It was not recorded at AWS's own endpoints, so it is no evidence about DynamoDB.\n";
+        }
+        text += &note(
+            "Changed or gone since, and judged by the case in the recording",
+            &ids(|it| it.carried.is_some() && !it.keeps_verdict),
+        );
+        text += &note(
+            "Changed or gone since, and not judged again: these keep their recorded verdicts",
+            &not_replayed,
+        );
+        let analyses = all
+            .iter()
+            .filter_map(|(id, it)| Some((id, it.analysis.as_ref()?)));
+        text += &format!(
+            "\nVerdicts that differ from the recorded ones: {}\n{}{}\n",
+            changed.len(),
+            changed.concat(),
+            analysis::format_report(analyses)
+        );
+        Replay {
+            target: TargetReport {
+                name: self.target,
+                url: None,
+                versions: Vec::new(),
+                movable_clock: self.movable_clock,
+            },
+            is_aws: self.is_aws,
+            prefix: self.prefix,
+            unrecorded: all.values().filter(|it| !it.is_recorded).count(),
+            carried: Vec::from_iter(all.values_mut().filter_map(|it| it.carried.take())),
+            results: all.into_values().map(|it| it.result).collect(),
+            not_replayed,
+            changed,
+            text,
+        }
+    }
+
     /// Runs one case against its recorded responses, with the settings of the recorded run. The error says why the recording
     /// cannot give the case a verdict.
     async fn replay_case(&self, case: &Case, entry: &RecordedCase) -> Result<CaseResult, String> {

@@ -21,11 +21,7 @@ fn case(text: &str) -> Case {
 
 /// Runs [`CASE`] on the reference model, and returns the text of its recording.
 async fn record() -> String {
-    record_case(CASE).await
-}
-
-async fn record_case(text: &str) -> String {
-    record_as(text, "").await
+    record_as(CASE, "").await
 }
 
 async fn record_as(text: &str, caller: &str) -> String {
@@ -62,7 +58,7 @@ async fn a_wait_for_the_recovery_window_replays_after_another_wait() {
         "in": {"TableName": "${t}", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}}},
         {"wait_s": 5}, {"wait_s": 660}"#;
     let text = CASE.replace(r#"{"wait_s": 5}"#, waits);
-    let result = replay(&record_case(&text).await, &text).await;
+    let result = replay(&record_as(&text, "").await, &text).await;
     assert_eq!(result.results[0].verdict, Verdict::Pass, "{}", result.text);
 }
 
@@ -77,19 +73,10 @@ async fn a_replay_judges_the_answers_and_not_the_recorded_verdict() {
     let damaged = format!("{before}wrong{after}");
     let result = replay(&damaged, CASE).await;
     assert_eq!(result.changed, ["  g/n: recorded as pass, now fail\n"]);
-    assert!(
-        result
-            .text
-            .contains(r#"GetItem /Item/v/S: the service returns "wrong", the model "right""#),
-        "{}",
-        result.text
-    );
-    let text = replay(
-        &damaged,
-        &CASE.replacen('{', r#"{"unspecified": "unknown","#, 1),
-    )
-    .await
-    .text;
+    let line = r#"GetItem /Item/v/S: the service returns "wrong", the model "right""#;
+    assert!(result.text.contains(line), "{}", result.text);
+    let unspecified = CASE.replacen('{', r#"{"unspecified": "unknown","#, 1);
+    let text = replay(&damaged, &unspecified).await.text;
     assert!(
         text.contains("settles: 1\n  g/n (the model disagrees)"),
         "{text}"

@@ -74,6 +74,7 @@ impl Entry {
         entries.collect()
     }
 
+    /// Parses the text of an entry. Whatever it lacks is left empty.
     pub(crate) fn read(text: &str) -> Self {
         let (tier, rest) = text.split_once(" | ").unwrap_or_default();
         let (step, location) = rest.rsplit_once(" | ").unwrap_or_default();
@@ -86,10 +87,9 @@ impl Entry {
         let placeholder = location.split_inclusive(')').next();
         let at = placeholder.filter(|it| it.starts_with('('));
         let no_counts = " (0 items, 0 expected in all)";
-        let finding = finding_of(
-            step,
-            &Difference::words(at.unwrap_or(pointer), "", no_counts),
-        );
+        let difference = Difference::words(at.unwrap_or(pointer), "", no_counts);
+        let finding = finding_of(step, &difference);
+        let (step_name, _) = origin_of(step);
         // A checksum does not say whether a copy has a wrong index or none, so it counts as the lesser charge.
         let is_of_index = finding.step.kind == StepKind::Items { reads_index: true };
         let may_lack_index = is_of_index && finding.recovery_path().is_some();
@@ -100,7 +100,7 @@ impl Entry {
             step: finding.step,
             place: finding.place,
             kind: finding.kind,
-            step_name: origin_of(step).0.to_owned(),
+            step_name: step_name.to_owned(),
             pointer: pointer.to_owned(),
             detail: detail.to_owned(),
         }
@@ -116,9 +116,8 @@ impl Entry {
     }
 
     fn location(&self) -> String {
-        format!("{} {}", self.pointer, self.detail)
-            .trim()
-            .to_owned()
+        let location = format!("{} {}", self.pointer, self.detail);
+        location.trim().to_owned()
     }
 
     /// The path that is blamed.
@@ -135,8 +134,13 @@ impl Entry {
     }
 
     pub(crate) fn has_place_of(&self, other: &Self) -> bool {
-        (self.tier, &self.step_name, &self.pointer)
-            == (other.tier, &other.step_name, &other.pointer)
+        self.tier == other.tier
+            && self.step_name == other.step_name
+            && self.pointer == other.pointer
+    }
+
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        self.is_like(other) && self.blamed == other.blamed
     }
 
     /// Whether it is the same difference, whoever is blamed.

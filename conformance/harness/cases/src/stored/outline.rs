@@ -23,18 +23,21 @@ pub struct StepDifference {
 
 /// The differences in the order of their steps.
 pub fn by_step(findings: &Findings) -> Vec<StepDifference> {
-    let findings = findings.counted().into_iter();
-    let differences = findings.filter(|it| it.kind != Kind::NotReturned);
-    let mut differences = Vec::from_iter(differences.filter_map(|it| {
-        Some(StepDifference {
-            step: it.step.index,
-            tier: it.tier()?,
-            is_about_items: wording::place(it).starts_with("/Items/"),
-            cause: cause(it),
-            detail: words::difference(it),
-            blamed: it.blamed,
-        })
-    }));
+    let mut differences = Vec::new();
+    for finding in findings.counted() {
+        if finding.kind != Kind::NotReturned
+            && let Some(tier) = finding.tier()
+        {
+            differences.push(StepDifference {
+                step: finding.step.index,
+                tier,
+                is_about_items: wording::place(finding).starts_with("/Items/"),
+                cause: cause(finding),
+                detail: words::difference(finding),
+                blamed: finding.blamed,
+            });
+        }
+    }
     differences.sort_by_key(|it| it.step);
     differences
 }
@@ -52,16 +55,15 @@ fn cause(finding: &Finding) -> String {
         };
         return format!("{mismatch:?}").to_lowercase() + " items" + &read;
     }
-    let (operation, field) = (finding.step.operation(), wording::wildcard_place(finding));
-    let (expected, got) = (wording::expected(finding), wording::outcome(finding));
-    let path = finding.blamed.culprit();
-    let is_data = finding.tier() == Some(Tier::Data);
-    match &finding.wanted {
-        _ if is_data && (finding.blamed != Blamed::Step || operation == "items") => {
-            format!("{path}: wrong items")
-        }
-        _ if is_data => format!("{path}: wrong items from {operation}"),
-
-        _ => phrases::cause(finding, operation, &field, [&expected, &got]),
+    let operation = finding.step.operation();
+    if finding.tier() != Some(Tier::Data) {
+        let field = wording::wildcard_place(finding);
+        let (expected, got) = (wording::expected(finding), wording::outcome(finding));
+        return phrases::cause(finding, operation, &field, [&expected, &got]);
     }
+    let path = finding.blamed.culprit();
+    if finding.blamed != Blamed::Step || operation == "items" {
+        return format!("{path}: wrong items");
+    }
+    format!("{path}: wrong items from {operation}")
 }

@@ -16,15 +16,16 @@ impl From<&Failure> for Findings {
         let differences = failure.differences.iter();
         let mut findings = Vec::from_iter(differences.map(|it| finding_of(&failure.step, it)));
         if let Some(first) = findings.first_mut() {
-            (first.request, first.response) = (failure.request.clone(), failure.answer.clone());
+            first.request = failure.request.clone();
+            first.response = failure.answer.clone();
         }
         // Findings that were split by blame share their step and place.
         let all = findings.clone();
         for finding in &mut findings {
-            let is_beside = |it: &&Finding| {
-                (&it.step, &it.place) == (&finding.step, &finding.place)
-                    && it.kind.mismatch() == finding.kind.mismatch()
-                    && it.blamed != finding.blamed
+            let is_beside = |other: &&Finding| {
+                (&other.step, &other.place) == (&finding.step, &finding.place)
+                    && other.kind.mismatch() == finding.kind.mismatch()
+                    && other.blamed != finding.blamed
             };
             let counts = all.iter().filter(is_beside).map(|it| it.kind.count());
             let sum = counts.fold(0, u64::saturating_add);
@@ -128,29 +129,25 @@ fn variant_of(at: &str) -> Option<(Variant, &str)> {
 
 /// An expected text may end in the id of a clause, in parentheses.
 fn clause_of(expected: &str) -> (&str, Option<&str>) {
-    let parts = expected
-        .strip_suffix(')')
-        .and_then(|it| it.rsplit_once(" ("));
-    let is_id = |id: &str| {
-        id.rsplit_once('-').is_some_and(|(group, number)| {
-            let is_group = group
-                .bytes()
-                .all(|it| it.is_ascii_uppercase() || it == b'-');
-            is_group && number.parse::<u16>().is_ok()
-        })
-    };
-    match parts.filter(|(_, id)| is_id(id)) {
-        Some((text, id)) => (text, Some(id)),
-        None => (expected, None),
+    let unclosed = expected.strip_suffix(')').unwrap_or_default();
+    match unclosed.rsplit_once(" (") {
+        Some((text, id)) if is_clause_id(id) => (text, Some(id)),
+        _ => (expected, None),
     }
+}
+
+/// Whether a text has the form of `BACKUP-CREATE-003`.
+fn is_clause_id(text: &str) -> bool {
+    let (group, number) = text.rsplit_once('-').unwrap_or_default();
+    let is_group = group
+        .bytes()
+        .all(|it| it.is_ascii_uppercase() || it == b'-');
+    is_group && number.parse::<u16>().is_ok()
 }
 
 /// Also returns `got` without the counts and checksums at its end.
 fn kind_of<'g>(step: &StepId, at: &str, got: &'g str) -> (Kind, Place, &'g str) {
     let placeholder = at.strip_prefix('(').and_then(|it| it.strip_suffix(')'));
-    let verdict = Verdict::ALL
-        .into_iter()
-        .find(|it| Some(it.word()) == placeholder);
     let compares_items = matches!(step.kind, StepKind::Items { .. } | StepKind::Export);
     if let Some(generated) = generated_of(at, got).filter(|_| compares_items) {
         return generated;
@@ -161,20 +158,22 @@ fn kind_of<'g>(step: &StepId, at: &str, got: &'g str) -> (Kind, Place, &'g str) 
         Some("message") => Place::Message,
         Some("body") => Place::Body,
         Some("rate") => Place::Rate,
-        _ => match placeholder.and_then(|it| it.strip_prefix("header ")) {
-            Some(name) => Place::Header(name.to_owned()),
-            None => Place::Member(at.to_owned()),
-        },
+        Some(text) if let Some(name) = text.strip_prefix("header ") => {
+            Place::Header(name.to_owned())
+        }
+        _ => Place::Member(at.to_owned()),
     };
-    // An error message of the service may end in the same way.
-    let listed = got
-        .strip_suffix(']')
-        .and_then(|it| it.rsplit_once(CHECKSUMS_START));
-    match (at, verdict, listed) {
-        (NOT_RETURNED, ..) => (Kind::NotReturned, place, got),
-        (NOT_COMPARED, ..) => (Kind::NotCompared, place, got),
-        (_, Some(verdict), _) => (Kind::EarlyEnd(verdict), place, got),
-        (.., Some((text, checksums))) if compares_items && !got.starts_with("HTTP ") => {
+    // An error message of the service may end like a list of checksums.
+    let may_be_listed = compares_items && !got.starts_with("HTTP ");
+    let unclosed = got.strip_suffix(']').filter(|_| may_be_listed);
+    let listed = unclosed.and_then(|it| it.rsplit_once(CHECKSUMS_START));
+    let mut verdicts = Verdict::ALL.into_iter();
+    let verdict = verdicts.find(|it| Some(it.word()) == placeholder);
+    match at {
+        NOT_RETURNED => (Kind::NotReturned, place, got),
+        NOT_COMPARED => (Kind::NotCompared, place, got),
+        _ if let Some(verdict) = verdict => (Kind::EarlyEnd(verdict), place, got),
+        _ if let Some((text, checksums)) = listed => {
             let checksums = checksums.split(' ').map(str::to_owned).collect();
             let counts = None;
             (Kind::Listed { counts, checksums }, place, text)
@@ -209,42 +208,43 @@ fn generated_of<'g>(at: &str, got: &'g str) -> Option<(Kind, Place, &'g str)> {
 
 fn wanted_of(step: &StepId, place: &Place, text: &str) -> Wanted {
     let operation = |ending: &str| Some(text.strip_suffix(ending)?.to_owned());
-    let success = operation(" to succeed while the case is prepared");
-    let of_operation = (success
-        .or_else(|| operation(" to succeed"))
-        .map(Wanted::Success))
-    .or_else(|| operation(" to be rejected with a ValidationException").map(Wanted::Invalid))
-    .or_else(|| operation(" to fail its condition").map(Wanted::FailedCondition));
+    let succeeding =
+        operation(" to succeed while the case is prepared").or(operation(" to succeed"));
+    let invalid = operation(" to be rejected with a ValidationException");
+    let failing = operation(" to fail its condition");
     let status = text.strip_prefix("HTTP ").and_then(|it| it.parse().ok());
-    match (text, place, of_operation, status) {
-        (NO_SECOND_EFFECT, ..) => Wanted::NoSecondEffect,
-        ("nothing", ..) => Wanted::Absent,
-        ("no such member", ..) => Wanted::NoSuchMember,
-        ("the items of a Scan", ..) => Wanted::ScannedItems,
-        ("readable data files", ..) => Wanted::ReadableFiles,
-        (_, _, Some(wanted), _) => wanted,
-        (_, Place::Status, _, Some(status)) => Wanted::HttpStatus(status),
-        (_, Place::Error, ..) => Wanted::Error(text.split(" or ").map(str::to_owned).collect()),
+    match (text, place) {
+        (NO_SECOND_EFFECT, _) => Wanted::NoSecondEffect,
+        ("nothing", _) => Wanted::Absent,
+        ("no such member", _) => Wanted::NoSuchMember,
+        ("the items of a Scan", _) => Wanted::ScannedItems,
+        ("readable data files", _) => Wanted::ReadableFiles,
+        _ if let Some(operation) = succeeding => Wanted::Success(operation),
+        _ if let Some(operation) = invalid => Wanted::Invalid(operation),
+        _ if let Some(operation) = failing => Wanted::FailedCondition(operation),
+        (_, Place::Status) if let Some(status) = status => Wanted::HttpStatus(status),
+        (_, Place::Error) => Wanted::Error(text.split(" or ").map(str::to_owned).collect()),
         _ if step.kind == StepKind::Table => Wanted::Status(text.to_owned()),
         _ => Wanted::Pattern(shown(text)),
     }
 }
 
 fn got_of(text: &str) -> Got {
-    let reply = || {
-        let (outcome, message) = text.split_once(": ").unwrap_or((text, ""));
-        let mut words = outcome.strip_prefix("HTTP ")?.split([' ', ',']);
-        Some(Reply {
-            status: words.next()?.parse().ok()?,
-            error: words.next().filter(|it| !it.is_empty()).map(str::to_owned),
-            message: Some(message.to_owned()).filter(|it| !it.is_empty()),
-        })
-    };
-    match (text, reply()) {
-        ("nothing", _) => Got::Nothing,
-        (_, Some(reply)) => Got::Reply(reply),
-        _ => Got::Value(shown(text)),
+    if text == "nothing" {
+        return Got::Nothing;
     }
+    reply_of(text).map_or_else(|| Got::Value(shown(text)), Got::Reply)
+}
+
+/// Reads a text such as `HTTP 400 ValidationException: the message`.
+fn reply_of(text: &str) -> Option<Reply> {
+    let (outcome, message) = text.split_once(": ").unwrap_or((text, ""));
+    let mut words = outcome.strip_prefix("HTTP ")?.split([' ', ',']);
+    Some(Reply {
+        status: words.next()?.parse().ok()?,
+        error: words.next().filter(|it| !it.is_empty()).map(str::to_owned),
+        message: Some(message.to_owned()).filter(|it| !it.is_empty()),
+    })
 }
 
 fn shown(text: &str) -> Shown {

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use serde_json::Value;
 
 use crate::finding::reads_items;
-use crate::journal::wire::RecordedRequest;
+use crate::journal::wire::{Received, RecordedRequest};
 use crate::recording::JournalWriter;
 use crate::recording::events::Event;
 use crate::recording::file::{Header, RecordedCase};
@@ -15,12 +15,14 @@ use crate::verdict::{CaseResult, Verdict};
 /// The result of an entry that cannot be replayed, if another release has recorded it. Its case or the runner then sent other
 /// requests, and the verdict of that release stands.
 pub(crate) fn recorded_result(header: &Header, entry: &RecordedCase) -> Option<CaseResult> {
-    let has_verdict = entry.invalid_reason.is_none()
-        && !matches!(entry.verdict, Verdict::Indeterminate | Verdict::Pending);
+    let lacks_verdict = matches!(entry.verdict, Verdict::Indeterminate | Verdict::Pending);
+    let is_of_this_release = header.lookback == env!("CARGO_PKG_VERSION");
+    if lacks_verdict || entry.invalid_reason.is_some() || is_of_this_release {
+        return None;
+    }
     let reason = format!("as lookback {} has recorded it", header.lookback);
     let reason = Some(reason).filter(|_| entry.verdict != Verdict::Pass);
-    (has_verdict && header.lookback != env!("CARGO_PKG_VERSION"))
-        .then(|| CaseResult::new(&entry.case, entry.verdict, reason))
+    Some(CaseResult::new(&entry.case, entry.verdict, reason))
 }
 
 /// Something that the runner has not always done, by the flag that marks it in a recording.
@@ -93,40 +95,41 @@ fn without_waits_for_neighbours(mut events: Vec<Event>) -> Vec<Event> {
 
 /// In release 0.3.0, a control was a Scan that followed a flag, or followed the requests of the step whose items were wrong.
 fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
-    let (mut kept, mut pending) = (VecDeque::new(), Vec::new());
-    let (mut step, mut first) = (String::new(), None::<RecordedRequest>);
-    let (mut is_flagged, mut follows_control) = (false, false);
+    let mut kept = VecDeque::new();
+    // The events since the last request. The next request decides which of them stay.
+    let mut pending = Vec::new();
+    let mut step = String::new();
+    let mut first_of_step: Option<RecordedRequest> = None;
+    let mut is_flagged = false;
+    let mut follows_control = false;
     for event in events {
-        let Event::Exchange { request, answer } = &event else {
-            match &event {
-                Event::Step(name) if *name != step => {
-                    (step, first, follows_control) = (name.clone(), None, false)
-                }
-                Event::Input(name, _) if name == "reads_control" => {
-                    (is_flagged, follows_control) = (true, false)
-                }
-                _ => {}
+        match &event {
+            Event::Step(name) if *name != step => {
+                step.clone_from(name);
+                first_of_step = None;
+                follows_control = false;
             }
+            Event::Input(name, _) if name == "reads_control" => {
+                is_flagged = true;
+                follows_control = false;
+            }
+            _ => {}
+        }
+        let Event::Exchange { request, answer } = &event else {
             pending.push(event);
             continue;
         };
         let is_flagged_scan = is_flagged && request.operation == "Scan";
-        let is_control = is_flagged_scan
-            || (!step.contains(" wait")
-                && first
-                    .as_ref()
-                    .is_some_and(|it| is_of_other_table(request, it)));
-        let has_next_page = |it: &[u8]| !field(it, "LastEvaluatedKey").is_null();
-        is_flagged = is_flagged_scan
-            && answer
-                .as_ref()
-                .is_ok_and(|it| it.status != 200 || has_next_page(it.body.bytes()));
+        let first = first_of_step.as_ref().filter(|_| !step.contains(" wait"));
+        let is_control = is_flagged_scan || first.is_some_and(|it| is_of_other_table(request, it));
+        // A flag lasts through the retries and the pages of its Scan.
+        is_flagged = is_flagged_scan && answer.as_ref().is_ok_and(is_followed_up);
         match is_control {
             // What lies between two requests of a control is of its polls.
             true if follows_control => pending.clear(),
             true => pending.retain(|it| !matches!(it, Event::Step(_))),
             false => {
-                first.get_or_insert_with(|| request.clone());
+                first_of_step.get_or_insert_with(|| request.clone());
                 pending.push(event);
             }
         }
@@ -135,6 +138,11 @@ fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
     }
     kept.extend(pending);
     kept
+}
+
+/// Whether a Scan with this response is repeated, or goes on with its next page.
+fn is_followed_up(answer: &Received) -> bool {
+    answer.status != 200 || !field(answer.body.bytes(), "LastEvaluatedKey").is_null()
 }
 
 /// Whether a request is about a twin, or reads another table or index than the `first` request of its step does.
@@ -147,10 +155,8 @@ fn is_of_other_table(request: &RecordedRequest, first: &RecordedRequest) -> bool
     let is_other = || table(request) != table(first) || (has_index(first) && !has_index(request));
     let compares = reads_items(&first.operation) || first.operation == "DescribeExport";
     let body = String::from_utf8_lossy(request.body.bytes());
-    let names_twin = body
-        .split("-live-")
-        .skip(1)
-        .any(|it| it.starts_with(|c: char| c.is_ascii_digit()));
+    let mut suffixes = body.split("-live-").skip(1);
+    let names_twin = suffixes.any(|it| it.starts_with(|c: char| c.is_ascii_digit()));
     compares && (names_twin || (reads_items(&request.operation) && is_other()))
 }
 
@@ -162,10 +168,17 @@ fn field(body: &[u8], name: &str) -> Value {
 /// Leaves out the requests with which releases up to 0.2.0 repeated a comparison on a live table. They followed a flag, and
 /// belonged to the step that had just sent a request, or to the generated writes that came next.
 fn without_repetitions(mut events: Vec<Event>) -> VecDeque<Event> {
-    let is_flag = |it: &Event| matches!(it, Event::Input(name, _) if name.starts_with("reads_live_table") || name.starts_with("reads_source_"));
+    let is_flag = |event: &Event| {
+        let Event::Input(name, _) = event else {
+            return false;
+        };
+        name.starts_with("reads_live_table") || name.starts_with("reads_source_")
+    };
     while let Some(start) = events.iter().position(is_flag) {
         let (before, after) = events.split_at(start);
-        let is_before_writes = matches!(after.first(), Some(Event::Input(name, _)) if name == "reads_source_before_write");
+        let is_before_writes = after
+            .first()
+            .is_some_and(|it| it.input("reads_source_before_write").is_some());
         let step = before.iter().rev().find_map(|it| match it {
             Event::Step(name) => Some(name),
             _ => None,
@@ -175,11 +188,10 @@ fn without_repetitions(mut events: Vec<Event>) -> VecDeque<Event> {
             Event::Step(name) => !is_before_writes && Some(name) != step,
             _ => false,
         };
-        let repeated = after.iter().take_while(|it| !is_later(it)).enumerate();
-        let last = repeated
-            .filter(|(_, it)| matches!(it, Event::Exchange { .. }))
-            .last();
-        events.drain(start..=start + last.map_or(0, |(offset, _)| offset));
+        let length = after.iter().take_while(|it| !is_later(it)).count();
+        let mut repeated = after.iter().take(length);
+        let last_request = repeated.rposition(|it| matches!(it, Event::Exchange { .. }));
+        events.drain(start..=start + last_request.unwrap_or(0));
     }
     events.into()
 }
