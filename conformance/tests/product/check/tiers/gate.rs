@@ -9,7 +9,7 @@ use lookback_check::report::terminal::Layout;
 use serde_json::json;
 
 use super::service::{CORPUS, Defect, expectations_from, printed, report, run, run_where};
-use super::{DROP_ALL_ITEMS, RESTORE_CASE, remove_member};
+use super::{ADD_ITEM, DROP_ALL_ITEMS, RESTORE_CASE, remove_member};
 
 fn status(runs: &[CaseResult], known: &Expectations) -> u8 {
     report(runs, Some(known), Tier::Wording).exit_status()
@@ -50,7 +50,7 @@ async fn a_known_difference_does_not_hide_another_in_the_same_response() {
 async fn a_weak_case_that_has_passed_must_go_on_passing() {
     const ID: &str = "consistency/two-instants-are-monotone";
     let known = expectations_from(&run(&[], ID).await);
-    let worse = run(&[DROP_ALL_ITEMS], ID).await;
+    let worse = run(&[ADD_ITEM], ID).await;
     assert_eq!(status(&worse, &known), 1);
     assert_eq!(status(&worse, &without_what_ran(known)), 0);
 }

@@ -53,6 +53,11 @@ fn reword(value: &mut Value) {
 const DROP_FAILURE_CODE: Defect =
     |_, body| remove_member(body, "/ImportTableDescription", "FailureCode");
 const DROP_ALL_ITEMS: Defect = |_, body| keep_items(body, 0);
+const ADD_ITEM: Defect = |_, body| {
+    if let Some(Value::Array(items)) = body.get_mut("Items") {
+        items.push(json!({ "pk": { "S": "later" } }));
+    }
+};
 const KEEP_TWO_ITEMS: Defect = |_, body| keep_items(body, 2);
 /// Rejects every restore from a backup, with a message that holds control codes and GitHub workflow commands.
 const REJECT_RESTORE: Defect = |operation, body| {
@@ -268,13 +273,8 @@ async fn wrong_items_count_as_weak_evidence_only_where_the_sources_disagree() {
         ),
         (1, 1, 1)
     );
-    let later_item: Defect = |_, body| {
-        if let Some(Value::Array(items)) = body.get_mut("Items") {
-            items.push(json!({ "pk": { "S": "later" } }));
-        }
-    };
     for (defect, standing) in [
-        (later_item, Standing::Weak),
+        (ADD_ITEM, Standing::Weak),
         (DROP_ALL_ITEMS, Standing::Unexpected),
     ] {
         let report = default_report(&run(&[defect], "consistency/two-instants-are-monotone").await);
