@@ -114,6 +114,10 @@ impl Search {
     fn catches(&self, source: &Source, row: &Row) -> bool {
         let mutant = lookback_mutants::named(&row.mutant).expect(&row.mutant);
         let mut hunt = self.hunt(mutant, source);
+        // A program that has caught the mutant before runs first.
+        let is_recorded =
+            |program: &&Program| row.cells.contains(&Cell::Caught(program.id.clone()));
+        hunt.waiting.sort_by_key(is_recorded);
         hunt.go_on(usize::MAX);
         hunt.cell.is_caught()
     }
