@@ -2,7 +2,7 @@
 //! state. Nothing is sent to a service, and nothing can fail. `Machine::attempt` calls this file, which dispatches to one submodule for
 //! each kind of operation.
 //!
-//! In these modules, to "send", "wait" or "compare" means to append a step that does so when the program runs. [`Machine::about`] labels
+//! In these modules, to "send", "wait" or "compare" means to append a step that does so when the program runs. [`Machine::label_next_steps`] labels
 //! the next steps with their subject, and with the id of the rule of DynamoDB that they check, such as `TABLE-001`.
 
 mod after_restart;
@@ -105,8 +105,7 @@ impl Machine {
         }
     }
 
-    /// Appends the steps of an allowed operation. `writers` are writes to send concurrently with its request. Callers pass `None`, and
-    /// only an [`Operation::Overlap`] sets them, for the operation that it wraps.
+    /// Appends the steps of an allowed operation. `writers` send writes concurrently with its request.
     pub fn apply(&mut self, operation: &Operation, writers: Option<&Writers>) {
         match operation {
             Operation::CreateTable {

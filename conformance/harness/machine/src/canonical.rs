@@ -15,12 +15,8 @@ pub(crate) fn key_id(key: &Item) -> KeyId {
 }
 
 pub(crate) fn is_same_item(one: &Item, other: &Item) -> bool {
-    if !one.keys().eq(other.keys()) {
-        return false;
-    }
-    one.values()
-        .map(canonical)
-        .eq(other.values().map(canonical))
+    let values = one.values().map(canonical);
+    one.keys().eq(other.keys()) && values.eq(other.values().map(canonical))
 }
 
 /// Splits a value in DynamoDB JSON into its type name, such as `SS`, and its content.

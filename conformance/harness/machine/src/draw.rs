@@ -112,11 +112,10 @@ impl Draw {
     ///
     /// If the planned refusal fits the operation, an invalid variant of its request is sent first, which the service must reject.
     fn try_apply(&mut self, operation: Operation) -> bool {
-        if let Some(refusal) = self.planned_refusal {
-            let was_sent = self.machine.refuse(&operation, refusal);
-            if was_sent {
-                self.planned_refusal = None;
-            }
+        if let Some(refusal) = self.planned_refusal
+            && self.machine.refuse(&operation, refusal)
+        {
+            self.planned_refusal = None;
         }
         self.machine.attempt_and_count(&operation)
     }
@@ -152,19 +151,15 @@ impl Draw {
         });
     }
 
-    fn percent_chance(&mut self, percent: u32) -> bool {
-        self.rng.chance(percent)
-    }
-
     /// True with a probability of `percent` if the program uses the feature, and otherwise never.
     fn percent_chance_if(&mut self, feature: Feature, percent: u32) -> bool {
-        self.percent_chance(percent) && self.has(feature)
+        self.rng.chance(percent) && self.has(feature)
     }
 
     /// A random entry of the list with a probability of `percent`, and otherwise `None`.
     fn perhaps_one_of<T: Clone>(&mut self, percent: u32, list: &[T]) -> Option<T> {
         let entry = self.rng.choose(list)?;
-        self.percent_chance(percent).then_some(entry)
+        self.rng.chance(percent).then_some(entry)
     }
 
     /// One of the choices, in proportion to the weight beside it.

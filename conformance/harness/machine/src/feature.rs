@@ -161,7 +161,7 @@ impl Feature {
         }
     }
 
-    /// The feature that a recovery path needs. A path is a way to get items back, such as a backup or an export.
+    /// The feature that a recovery path needs.
     pub fn of_path(path: Path) -> Self {
         match path {
             Path::Backup => Self::Backups,

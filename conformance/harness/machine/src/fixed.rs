@@ -12,7 +12,7 @@ use crate::options::RequestOptions;
 use crate::sample::{TABLE, import, item, key, object, put, with_expiry, write_and_capture};
 use crate::state::State;
 use crate::state::expiry::EXPIRES;
-use crate::{Feature, Item, Machine, Path, Script};
+use crate::{Feature, Machine, Path, Script};
 
 /// An expiry time about 11 days ahead, so that no item expires during the scenario.
 const DISTANT_EXPIRY_S: i64 = 1_000_000;
@@ -98,14 +98,11 @@ fn races(path: Path) -> Vec<Operation> {
 
 /// Items with long texts of many lines. A service that cuts a file at a line break, or after some bytes, cuts it within a value.
 fn large_texts(path: Path) -> Vec<Operation> {
-    let items: Vec<Item> = (0..LARGE_TEXT_COUNT)
-        .map(|number| {
-            item(
-                &format!("large/{number}"),
-                &large_text(number, LARGE_TEXT_BYTES),
-            )
-        })
-        .collect();
+    let mut items = Vec::new();
+    for number in 0..LARGE_TEXT_COUNT {
+        let text = large_text(number, LARGE_TEXT_BYTES);
+        items.push(item(&format!("large/{number}"), &text));
+    }
     let mut operations = Vec::new();
     if path == Path::Import {
         for format in [ImportFormat::Json, ImportFormat::Csv] {

@@ -173,12 +173,8 @@ impl Goal {
     pub fn all(faults: &[Fault], is_offered: impl Fn(Feature) -> bool) -> BTreeSet<Self> {
         let mut groups = GoalGroup::of_faults(faults);
         groups.extend([GoalGroup::Refusals, GoalGroup::Requests]);
-        let mut goals = BTreeSet::new();
-        for goal in groups.into_iter().flat_map(GoalGroup::goals) {
-            if goal.needs().into_iter().all(&is_offered) {
-                goals.insert(goal);
-            }
-        }
+        let mut goals = BTreeSet::from_iter(groups.into_iter().flat_map(GoalGroup::goals));
+        goals.retain(|goal| goal.needs().into_iter().all(&is_offered));
         goals
     }
 

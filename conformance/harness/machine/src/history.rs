@@ -3,7 +3,7 @@
 //! Times here are seconds since the start of the program, counting only its waits. Requests take time too, but that only moves two steps
 //! further apart. So a write that is a minute from a read by these times is at least a minute from it on any service.
 //!
-//! Each table of the expected state has a `History`. The *candidates* of a key are the items that it may hold, where `None` means no item.
+//! Each table of the expected state has a [`TableHistory`]. The *candidates* of a key are the items that it may hold, where `None` means no item.
 //! There are several if the outcome is uncertain, as for an item that may have expired.
 
 use std::collections::BTreeMap;

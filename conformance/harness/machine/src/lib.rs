@@ -27,12 +27,8 @@
 //! `proptest-state-machine` does not fit: it applies and shrinks one transition at a time against a synchronous system, whereas
 //! a whole case has to exist before it is sent to two builds, and shrinking works on the calls of any case.
 //!
-//! `explore` is the main caller. The modules share these terms:
-//!
-//! - A *program* is the list of steps of one test case. To *draw* one is to generate it at random.
-//! - The *runner*, in `lookback_cases`, executes a program against a service.
-//! - An *instant* is a time that the program saves, in order to restore or export it later.
-//! - A recovery *path* is a way to get items back, such as a backup, a point-in-time restore or an export.
+//! `explore` is the main caller, and `docs/architecture.md` defines the words of the harness. Two more belong to this crate: to *draw* a
+//! program is to generate it at random, and an *instant* is a time that a program saves, in order to restore or export it later.
 
 mod apply;
 mod attribute;

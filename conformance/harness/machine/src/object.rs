@@ -128,18 +128,9 @@ impl Object {
 
     /// Whether a cell of CSV needs quotes, or has them anyway.
     pub fn has_quotes(&self) -> bool {
-        if self.layout.escapes_all {
-            return true;
-        }
-        for item in &self.items {
-            if item
-                .keys()
-                .any(|column| self.needs_quotes(cell(item, column)))
-            {
-                return true;
-            }
-        }
-        false
+        let has_cell_to_quote =
+            |item: &Item| item.keys().any(|it| self.needs_quotes(cell(item, it)));
+        self.layout.escapes_all || self.items.iter().any(has_cell_to_quote)
     }
 
     /// Whether it has a zero among its first bytes, from which a reader may conclude that it is UTF-16.
@@ -257,10 +248,8 @@ fn imported_csv_row(item: &Item, columns: &[&str], keys: &BTreeSet<Attribute>) -
             continue;
         }
         // Only a key gives a cell its type. Every other cell is a string (IMPORT-033).
-        let kind = match keys.iter().find(|key| key.name == column) {
-            Some(key) => key.kind,
-            None => Scalar::S,
-        };
+        let key = keys.iter().find(|key| key.name == column);
+        let kind = key.map_or(Scalar::S, |key| key.kind);
         imported.insert(column.to_owned(), kind.value(text));
     }
     imported

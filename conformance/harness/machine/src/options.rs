@@ -6,7 +6,7 @@
 
 use serde_json::{Value, json};
 
-/// The distance between the offsets of consecutive indexes. It exceeds every `Options::offset`.
+/// The distance between the offsets of consecutive indexes. It exceeds every `RequestOptions::offset`.
 const OFFSET_STEP_PER_INDEX: u64 = 10;
 
 /// The write maximum is this much below the read maximum, so that a test notices if a service swaps them.

@@ -2,9 +2,6 @@
 //! correct service is predictable, so a request that must be rejected is allowed too.
 //!
 //! On a real clock, an operation is not allowed if its waits exceed the remaining time.
-//!
-//! - An *instant* is a time that the program saves, in order to restore or export it later.
-//! - The *period* of an incremental export is the time between two instants.
 
 use crate::Feature;
 use crate::operation::{

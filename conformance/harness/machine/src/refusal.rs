@@ -12,9 +12,8 @@ mod obstacle;
 mod table;
 
 use lookback_cases::case::fault::token_field;
-use lookback_cases::json::Json;
 use lookback_cases::program::Action;
-use lookback_client::ledger::created_table_pointer;
+use lookback_client::body::created_table;
 pub use obstacle::Obstacle;
 use serde_json::Value;
 pub(crate) use table::{REFUSALS, Refusal};
@@ -61,7 +60,7 @@ impl Machine {
         take_other_token(planned.operation, &mut input);
         self.define_computed_times(&mut input);
 
-        let new_table = table_created_by(planned.operation, &input);
+        let new_table = created_table(planned.operation.name(), &input).map(str::to_owned);
         let expected = error(refusal.error.known("the error of an edited request"));
         self.label_next_steps(&planned.obstacle.subject(), refusal.clause);
         self.send(call(planned.operation, input).expect(expected));
@@ -115,12 +114,6 @@ fn first_input_of(operation: Api, steps: &[Action]) -> Option<Value> {
         }
     }
     None
-}
-
-/// The name of the table that a request would create, if any.
-fn table_created_by(operation: Api, input: &Value) -> Option<String> {
-    let pointer = created_table_pointer(operation.name())?;
-    input.text(pointer).map(str::to_owned)
 }
 
 /// Changes the token of a request that will be rejected, so that it differs from that of the valid request. An export keeps its token,

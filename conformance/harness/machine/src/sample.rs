@@ -1,6 +1,4 @@
 //! Building blocks for `fixed` and `probes`: their single table, its plain items, and the operations that prepare it for recovery.
-//!
-//! A recovery *path* is a way to get items back, such as a backup, a point-in-time restore or an export.
 
 use crate::attribute::{Attribute, Scalar, with_attributes};
 use crate::definition::Definition;

@@ -1,7 +1,7 @@
 //! Guesses whether two shrunk cases fail because of the same defect, so that `check` and `explore` write only one test for it.
 //!
-//! A defect is identified by its *symptom*, which is how the last step (the [check](Sequence::check)) fails. If the symptom is too
-//! common for that, its *triggers* count too: the operations, options and unusual values that remain after shrinking.
+//! A defect is identified by its *symptom*, which is how the final check fails. If the symptom is too common for that, its *triggers*
+//! count too: the operations, options and unusual values that remain after shrinking.
 //!
 //! Wrongly merging two defects costs little: the second case is kept, and gets its test once the first one passes.
 
@@ -30,19 +30,10 @@ pub struct Defect {
     absent_field: Option<String>,
 }
 
-/// The symptom and the triggers of a [`Defect`].
-struct Signature {
-    symptom: String,
-    triggers: BTreeSet<String>,
-}
-
-impl Signature {
+impl Defect {
     /// For a symptom that identifies its defect, whichever calls lead to it.
     fn by_symptom(symptom: String) -> Self {
-        Self {
-            symptom,
-            triggers: BTreeSet::new(),
-        }
+        Self::with_triggers(symptom, &[])
     }
 
     /// For a symptom that several defects may have. The triggers in `steps` tell them apart.
@@ -50,6 +41,7 @@ impl Signature {
         Self {
             symptom,
             triggers: triggers(steps),
+            absent_field: None,
         }
     }
 }
@@ -67,8 +59,7 @@ fn triggers(steps: &[Step]) -> BTreeSet<String> {
         }
         options_of(step).each_string(&mut |text| {
             // A text with a variable is typically a name or an ARN from this run, which says nothing about the defect.
-            let has_variable = text.contains("${");
-            if !has_variable {
+            if !text.contains("${") {
                 triggers.insert(text.to_owned());
             }
         });
@@ -124,59 +115,59 @@ fn decisive_features(sequence: &Sequence) -> Option<String> {
     Some(format!("{decisive:?}"))
 }
 
-/// The signature of an import or an export that has not delivered its items.
-fn signature_of_job(sequence: &Sequence, failure: &Failure, job: &JobFailure<'_>) -> Signature {
+/// The defect of an import or an export that has not delivered its items.
+fn defect_of_job(sequence: &Sequence, failure: &Failure, job: &JobFailure<'_>) -> Defect {
     let has_ended_as_failed = matches!(
         failure.finding().insight,
         Some(Insight::Failure { .. } | Insight::FailedImport { .. })
     );
     if !has_ended_as_failed {
         // Its files are missing or unreadable. All kinds of export share the code that writes files, so the kind does not count.
-        return Signature::by_symptom(format!("{:?}", job.kind));
+        return Defect::by_symptom(format!("{:?}", job.kind));
     }
     let check = sequence.check();
     let is_export = check.is_export() || check.input().has("ExportArn");
     // `wording` is the first words of the job's failure message. If there is a message, it is specific enough to identify the defect.
     let symptom = format!("{is_export} {:?}", job.wording);
     if job.wording.is_empty() {
-        Signature::with_triggers(symptom, &sequence.steps)
+        Defect::with_triggers(symptom, &sequence.steps)
     } else {
-        Signature::by_symptom(symptom)
+        Defect::by_symptom(symptom)
     }
 }
 
-/// The signature of a comparison that has found wrong items. One defect makes items missing, extra or changed, depending on the
+/// The defect of a comparison that has found wrong items. One defect makes items missing, extra or changed, depending on the
 /// writes before it, so the kind of mismatch does not count.
-fn signature_of_wrong_items(sequence: &Sequence, failure: &Failure) -> Signature {
+fn defect_of_wrong_items(sequence: &Sequence, failure: &Failure) -> Defect {
     let check = sequence.check();
     // `blamed` says what has made the items wrong, such as one kind of restore, or the live table itself.
     let blamed = &failure.finding().blamed;
     let is_of_index = check.index().is_some();
     // A check that expects no item counts like one that expects a single item: either is about one wrong item.
     let item_count = check.lists().all().flatten().count().max(1);
-    Signature::with_triggers(
+    Defect::with_triggers(
         format!("{blamed:?} {is_of_index} {item_count}"),
         &sequence.steps,
     )
 }
 
-/// The signature of a call that has got a wrong response.
-fn signature_of_response(sequence: &Sequence, failure: &Failure) -> Signature {
+/// The defect of a call that has got a wrong response.
+fn defect_of_response(sequence: &Sequence, failure: &Failure) -> Defect {
     let finding = failure.finding();
     let check = sequence.check();
     let symptom = failure.symptom();
     // If one kind of read fails on a table's items, the others probably do too. So take the triggers from the setup only.
     let has_items = sequence.setup().iter().any(|step| step.writes_items());
     if finding.got.is_error() && check.reads_items() && has_items {
-        return Signature::with_triggers(format!("{symptom:?}"), sequence.setup());
+        return Defect::with_triggers(format!("{symptom:?}"), sequence.setup());
     }
     // A field is usually missing from both the Create and the Describe response. So ignore reads, and take the triggers only from the
     // steps that change something.
     if let Some(field) = absent_field(check, failure) {
         let changes = sequence.iter().filter(|step| step.is_change());
-        return Signature {
-            symptom: format!("lacks {field}"),
+        return Defect {
             triggers: changes.map(|step| step.label()).collect(),
+            ..Defect::by_symptom(format!("lacks {field}"))
         };
     }
     // The message with which a valid request is rejected is specific enough to identify the defect.
@@ -184,49 +175,40 @@ fn signature_of_response(sequence: &Sequence, failure: &Failure) -> Signature {
         matches!(&symptom, FailureSymptom::Outcome { wording, .. } if !wording.is_empty());
     let symptom = format!("{} {symptom:?}", finding.operation());
     if has_message && !check.wants_error() {
-        Signature::by_symptom(symptom)
+        Defect::by_symptom(symptom)
     } else {
-        Signature::with_triggers(symptom, &sequence.steps)
+        Defect::with_triggers(symptom, &sequence.steps)
     }
 }
 
 /// Applies the first rule that fits a failure. The rules go from the most specific to the most general.
-fn signature(sequence: &Sequence, failure: &Failure) -> Signature {
+fn defect_of(sequence: &Sequence, failure: &Failure) -> Defect {
     let finding = failure.finding();
     // If a way of recovering items, such as a restore or an export, is to blame, the expressions in the requests do not identify the
     // defect.
     if finding.recovery_path().is_none()
         && let Some(features) = decisive_features(sequence)
     {
-        return Signature::by_symptom(features);
+        return Defect::by_symptom(features);
     }
     // A harm is the damage that an injected fault has done, such as a table that a restart has lost.
     if let Some(harm) = finding.harm() {
-        return Signature::by_symptom(harm.words());
+        return Defect::by_symptom(harm.words());
     }
     if let Some(job) = failure.job_failure() {
-        return signature_of_job(sequence, failure, &job);
+        return defect_of_job(sequence, failure, &job);
     }
     // An export has written DynamoDB JSON although it was asked for Ion.
     if finding.got == Got::OtherFormat {
-        return Signature::by_symptom(format!("{:?}", finding.got));
+        return Defect::by_symptom(format!("{:?}", finding.got));
     }
     match failure.symptom() {
-        FailureSymptom::Items(_) => signature_of_wrong_items(sequence, failure),
-        _ => signature_of_response(sequence, failure),
+        FailureSymptom::Items(_) => defect_of_wrong_items(sequence, failure),
+        _ => defect_of_response(sequence, failure),
     }
 }
 
 impl Defect {
-    fn of(sequence: &Sequence, failure: &Failure) -> Self {
-        let Signature { symptom, triggers } = signature(sequence, failure);
-        Self {
-            symptom,
-            triggers,
-            absent_field: absent_field(sequence.check(), failure),
-        }
-    }
-
     /// Whether a test for this defect also covers `other`.
     pub fn covers(&self, other: &Self) -> bool {
         if self == other {
@@ -245,7 +227,11 @@ impl Defect {
 
     /// The defect of a saved case that has failed again.
     pub fn of_case(case: &Case, failure: &Failure) -> Option<Self> {
-        Some(Self::of(&literal::sequence(case, None)?, failure))
+        let sequence = literal::sequence(case, None)?;
+        Some(Self {
+            absent_field: absent_field(sequence.check(), failure),
+            ..defect_of(&sequence, failure)
+        })
     }
 }
 

@@ -1,5 +1,4 @@
-//! Strengthens the failing last step of a shrunk sequence (its [check](Sequence::check)), if that only asserts success or rejection.
-//! Called by `shrink` when it has finished.
+//! Strengthens the final check of a shrunk sequence, if that only asserts success or rejection.
 //!
 //! An emulator that wrongly rejects an option could be "fixed" by ignoring the option. Lookback's runner would notice, because it
 //! compares responses with requests, but a generated pytest file would not. So the final check also asserts that the response *echoes* the
@@ -11,7 +10,7 @@ use std::collections::BTreeSet;
 use lookback_cases::case::OneOrMany;
 use lookback_cases::program::build;
 use lookback_protocol::wire::Operation::{
-    self, ExportTableToPointInTime, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
+    ExportTableToPointInTime, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
 };
 use serde_json::{Value, json};
 
@@ -19,68 +18,34 @@ use crate::json::Json;
 use crate::oracle;
 use crate::sequence::Sequence;
 
-/// The fields of a request that its response repeats.
-struct Echo {
-    operation: Operation,
-    /// The field of the response that holds them.
-    description: &'static str,
-    fields: &'static [&'static str],
-}
-
-impl Echo {
-    /// The pattern for the description: those fields of `request` that it has to repeat.
-    fn pattern(&self, request: &Value) -> Value {
-        let mut pattern = json!({});
-        for (name, value) in request.fields("") {
-            if self.fields.contains(&name.as_str()) {
-                pattern.set(name, value.clone());
-            }
-        }
-        pattern
-    }
-}
-
 /// The field of a restore's response that describes the new table.
 const TABLE_DESCRIPTION: &str = "TableDescription";
-
-const ECHOES: [Echo; 2] = [
-    Echo {
-        operation: ExportTableToPointInTime,
-        description: "ExportDescription",
-        fields: &["ExportFormat", "ExportType", "S3Prefix"],
-    },
-    Echo {
-        operation: ImportTable,
-        description: "ImportTableDescription",
-        fields: &["InputFormat", "InputCompressionType", "InputFormatOptions"],
-    },
-];
+/// The fields of a request that the description in its response repeats.
+const ECHOED_BY_EXPORT: [&str; 3] = ["ExportFormat", "ExportType", "S3Prefix"];
+const ECHOED_BY_IMPORT: [&str; 3] = ["InputFormat", "InputCompressionType", "InputFormatOptions"];
 
 /// Makes the final check assert that the response repeats its options or indexes, provided that the reference model passes that assertion.
 pub async fn expect_echo(sequence: &mut Sequence) {
     let check = sequence.check();
-    let is_single_call = !check.polls() && check.fault().is_none();
-    // A step that accepts any response, even an error, has no expectation either, and so has to be ruled out separately.
-    let must_only_succeed = check.wants_only_success() && !check.accepts_any_response();
-    if !is_single_call || !must_only_succeed {
+    if check.polls() || check.fault().is_some() || !check.has_only_to_succeed() {
         return;
     }
-    if let Some(echo) = ECHOES.iter().find(|it| check.calls(it.operation)) {
-        let pattern = echo.pattern(check.input());
-        expect_if_model_agrees(sequence, echo.description, &pattern).await;
-    } else if check.calls_any(&[RestoreTableFromBackup, RestoreTableToPointInTime]) {
-        let pattern = pattern_of_restored_indexes(sequence).await;
-        expect_if_model_agrees(sequence, TABLE_DESCRIPTION, &pattern).await;
-    }
-}
-
-/// Makes the final check demand `pattern` of the field `description`, unless the pattern is empty or the reference model would fail.
-async fn expect_if_model_agrees(sequence: &mut Sequence, description: &str, pattern: &Value) {
-    if *pattern == json!({}) {
-        return;
-    }
-    let stricter = expecting(sequence, description, pattern);
-    if oracle::passes_without_lag(&stricter).await {
+    let echo = |names: [&str; 3]| -> Value {
+        let mut fields = check.input().as_object().cloned().unwrap_or_default();
+        fields.retain(|name, _| names.contains(&name.as_str()));
+        fields.into()
+    };
+    let (description, pattern) = match check.known_operation() {
+        Some(ExportTableToPointInTime) => ("ExportDescription", echo(ECHOED_BY_EXPORT)),
+        Some(ImportTable) => ("ImportTableDescription", echo(ECHOED_BY_IMPORT)),
+        Some(RestoreTableFromBackup | RestoreTableToPointInTime) => {
+            let indexes = pattern_of_restored_indexes(sequence).await;
+            (TABLE_DESCRIPTION, indexes)
+        }
+        _ => return,
+    };
+    let stricter = expecting(sequence, description, &pattern);
+    if pattern != json!({}) && oracle::passes_without_lag(&stricter).await {
         *sequence = stricter;
     }
 }
@@ -124,7 +89,9 @@ async fn pattern_of_restored_indexes(sequence: &Sequence) -> Value {
         let mut restored = Vec::new();
         for name in names {
             let index = json!({ "IndexName": name });
-            if model_restores(sequence, &field, &index).await {
+            let lists_index = json!({ &field: { "$contains": [&index] } });
+            let stricter = expecting(sequence, TABLE_DESCRIPTION, &lists_index);
+            if oracle::passes_without_lag(&stricter).await {
                 restored.push(index);
             }
         }
@@ -136,12 +103,6 @@ async fn pattern_of_restored_indexes(sequence: &Sequence) -> Value {
         }
     }
     pattern
-}
-
-/// Whether the reference model lists `index` under this field of the restored table's description.
-async fn model_restores(sequence: &Sequence, field: &str, index: &Value) -> bool {
-    let lists_index = json!({ field: { "$contains": [index] } });
-    oracle::passes_without_lag(&expecting(sequence, TABLE_DESCRIPTION, &lists_index)).await
 }
 
 /// Adds the names of the indexes that a request defines, creates or overrides. They are in fields that begin with `kind`, at any depth,

@@ -95,14 +95,9 @@ impl Folder {
         }
         let candidate = |number| {
             let name = numbered(&name, '_', number);
-            let path = self.path.join(self.file_name(&name));
-            TextFile {
-                path,
-                text: text(&name),
-            }
+            (self.path.join(self.file_name(&name)), text(&name))
         };
-        let file = write_first_free(candidate, |existing| existing.contains(&body))?;
-        Ok((file.path, file.text))
+        write_first_free(candidate, |existing| existing.contains(&body))
     }
 }
 
@@ -125,13 +120,10 @@ pub fn write_new(path: &Path, text: &str) -> Result<PathBuf, CommandError> {
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let candidate = |number| {
         let name = numbered(&stem, '-', number) + ".json";
-        TextFile {
-            path: path.with_file_name(name),
-            text: text.to_owned(),
-        }
+        (path.with_file_name(name), text.to_owned())
     };
-    let file = write_first_free(candidate, |existing| existing == text)?;
-    Ok(file.path)
+    let (used_path, _) = write_first_free(candidate, |existing| existing == text)?;
+    Ok(used_path)
 }
 
 /// `name` itself for the number 1. Other numbers are appended, as in `name_2`.
@@ -142,38 +134,27 @@ fn numbered(name: &str, separator: char, number: u32) -> String {
     }
 }
 
-struct TextFile {
-    path: PathBuf,
-    text: String,
-}
-
-/// Tries the candidates with the numbers 1, 2 and so on, and writes the first whose path is free. If it first meets an existing file
-/// whose text `is_equivalent`, it returns that file and writes nothing.
+/// Tries the candidates with the numbers 1, 2 and so on, each a path and a text, and writes the first whose path is free. If it first meets
+/// an existing file whose text `is_equivalent`, it returns that file and writes nothing.
 fn write_first_free(
-    candidate: impl Fn(u32) -> TextFile,
+    candidate: impl Fn(u32) -> (PathBuf, String),
     is_equivalent: impl Fn(&str) -> bool,
-) -> Result<TextFile, CommandError> {
+) -> Result<(PathBuf, String), CommandError> {
     let mut number = 0;
     loop {
         number += 1;
-        let TextFile { path, text } = candidate(number);
+        let (path, text) = candidate(number);
         // Unlike `exists`, this also sees a symbolic link that leads nowhere.
         let is_taken = path.symlink_metadata().is_ok();
-        if !is_taken {
-            // Another run may still take the path first.
-            let is_created = create(&path, &text).map_err(|why| unwritable(&path, &why))?;
-            if is_created {
-                return Ok(TextFile { path, text });
-            }
+        // Another run may still take the path first.
+        if !is_taken && create(&path, &text).map_err(|why| unwritable(&path, &why))? {
+            return Ok((path, text));
         }
         if path.is_file()
             && let Ok(existing) = lookback_command::read(&path)
             && is_equivalent(&existing)
         {
-            return Ok(TextFile {
-                path,
-                text: existing,
-            });
+            return Ok((path, existing));
         }
     }
 }

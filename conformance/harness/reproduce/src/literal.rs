@@ -4,8 +4,7 @@
 //! For example, a case with a table `t` and a loop over two keys becomes a CreateTable of `${case}-t`, a wait until that table is
 //! active, and the steps of the loop once for each key.
 //!
-//! *Generated data* are items that a case does not list, but has a generator make: `{"$data": ...}` stands for them. The *runner* is the
-//! code that runs a case. It creates the case's tables and sends some reads by itself, and here those calls become steps too.
+//! *Generated data* are items that a case does not list, but has a generator make: `{"$data": ...}` stands for them.
 
 mod data;
 mod reads;
@@ -35,26 +34,12 @@ const NOT_READY_ERRORS: [&str; 2] = [
 /// How long a new table may take to become active.
 const ACTIVE_WITHIN_S: i64 = 300;
 
-/// A variable that the runner defines for each table of a case, such as `t.arn` for the table `t`.
-struct TableVariable {
-    suffix: &'static str,
-    /// The field of the table's description that has its value.
-    field: &'static str,
-}
-
-const TABLE_VARIABLES: [TableVariable; 3] = [
-    TableVariable {
-        suffix: "arn",
-        field: "TableArn",
-    },
-    TableVariable {
-        suffix: "id",
-        field: "TableId",
-    },
-    TableVariable {
-        suffix: "created",
-        field: "CreationDateTime",
-    },
+/// The runner defines variables for each table of a case, such as `t.arn` for the table `t`. These are their suffixes, each with the field
+/// of the table's description that has its value.
+const TABLE_VARIABLES: [(&str, &str); 3] = [
+    ("arn", "TableArn"),
+    ("id", "TableId"),
+    ("created", "CreationDateTime"),
 ];
 
 /// What becomes of a step that compares a table or an export with generated items.
@@ -226,7 +211,7 @@ impl Speller<'_> {
         let active = build::table(&table, "ACTIVE", ACTIVE_WITHIN_S);
         self.steps.extend([create, active.into()]);
         let mut bind = BTreeMap::new();
-        for TableVariable { suffix, field } in TABLE_VARIABLES {
+        for (suffix, field) in TABLE_VARIABLES {
             let variable = format!("{name}.{suffix}");
             if self.program.mentions(&variable) {
                 bind.insert(variable, format!("/Table/{field}"));

@@ -56,19 +56,11 @@ impl Margins {
                 from_earlier_write_s: LAG_WAIT_S,
                 to_later_write_s: BAND_S,
             }),
-            // If a restore or an export names its time, the capture is the step that stores that time.
-            _ if step.stores_time() => Some(Self::of_stored_time(sequence)),
-            _ => None,
-        }
-    }
-
-    /// The margins of a step that stores a time for a later export or restore. An export is accurate to a minute, and a restore to a
-    /// second. `INSTANT_S` covers that second, and the error in the estimate of the service's clock.
-    fn of_stored_time(sequence: &Sequence) -> Self {
-        if sequence.calls(ExportTableToPointInTime) {
-            Self::around(BAND_S)
-        } else {
-            Self::around(INSTANT_S)
+            // If a restore or an export names its time, the capture is the step that stores that time. An export is accurate to a minute,
+            // and a restore to a second. `INSTANT_S` covers that second, and the error in the estimate of the service's clock.
+            _ if !step.stores_time() => None,
+            _ if sequence.calls(ExportTableToPointInTime) => Some(Self::around(BAND_S)),
+            _ => Some(Self::around(INSTANT_S)),
         }
     }
 }

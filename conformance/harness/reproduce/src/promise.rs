@@ -5,8 +5,7 @@
 //! what only the values and waits of a shrunk case can show: that the failure needs a long number, or a key such as `1e2` for `100`, or
 //! that a missing SYSTEM backup cannot have expired.
 //!
-//! A failure *needs* whatever is left in a *minimal* case, because the shrinker has tried to remove all of it. The *final check* of a case
-//! is its failing last step. A *live* table is the one that clients write to, as opposed to a backup, a restored copy or an export.
+//! A failure *needs* whatever is left in a *minimal* case, because the shrinker has tried to remove all of it.
 
 use lookback_cases::finding::{Got, Tier};
 use lookback_cases::knowledge::{NeededCall, rule_of_finding, rule_of_shrunk};

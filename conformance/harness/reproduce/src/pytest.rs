@@ -98,10 +98,7 @@ fn head(name: &str, body: &TestBody, runs: u16) -> String {
 /// The text of a pytest file: imports, the test with `paragraphs` as its docstring, and the helpers that it uses.
 fn file(name: &str, paragraphs: &[String], body: &TestBody, runs: u16) -> String {
     let test = head(name, body, runs) + &layout::docstring(paragraphs) + &body.text;
-    let helpers::Used {
-        imports,
-        definitions,
-    } = helpers::used_by(&test, body);
+    let (imports, definitions) = helpers::imports_and_definitions(&test, body);
     format!(
         "\"\"\"A regression test that Lookback has written. It needs pytest and boto3.\n\n\
          Set {ENDPOINT_VARIABLE} to the URL of an emulator. To verify the test on DynamoDB itself, with your own\n\

@@ -207,17 +207,13 @@ fn reads_after(sequence: &Sequence) -> Option<Vec<Step>> {
     }
 }
 
-fn scan(table: &str) -> Step {
-    step::items(table, None, Vec::new())
-}
-
 /// Scans the table, if the write is of a single item and has to succeed.
 fn reads_after_write(write: &Step) -> Option<Vec<Step>> {
     if !write.wants_only_success() || write.entries().len() != 1 {
         return None;
     }
     let table = step::tables(write).pop_first()?;
-    Some(vec![scan(&table)])
+    Some(vec![step::items_from_oracle(&table)])
 }
 
 /// Reads the items of the last export.
@@ -235,11 +231,11 @@ fn reads_after_import(sequence: &Sequence) -> Option<Vec<Step>> {
     let table = import.created_table()?;
     if check.expected_body().is(IMPORT_STATUS, "COMPLETED") {
         let active = build::table(table, "ACTIVE", ACTIVE_WITHIN_S);
-        return Some(vec![active.into(), scan(table)]);
+        return Some(vec![active.into(), step::items_from_oracle(table)]);
     }
     match &check.action {
         Action::Table(poll) if poll.table == table && poll.becomes == "ACTIVE" => {
-            Some(vec![scan(table)])
+            Some(vec![step::items_from_oracle(table)])
         }
         _ => None,
     }

@@ -1,7 +1,5 @@
 //! [`Sequence`]: a case as a flat list of literal steps, with loops and generated data expanded. The shrinker edits sequences, and
 //! `pytest` writes them as tests.
-//!
-//! The last step is the one that fails, and is called the *final check*. The steps before it are its *setup*.
 
 use std::collections::BTreeSet;
 

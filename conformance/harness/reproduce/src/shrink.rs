@@ -41,7 +41,6 @@ use crate::sequence::Sequence;
 use crate::symptom::Failure;
 use crate::{echo, literal, sequel, timing};
 use chance::Rate;
-use search::SearchEnd;
 use service::Likeness;
 pub use service::Service;
 
@@ -116,13 +115,6 @@ struct Spent {
     tries: AtomicU32,
     waited_s: AtomicU32,
     restarts: AtomicU32,
-}
-
-/// The result of the search for the smallest failing case.
-struct Shrunk {
-    end: SearchEnd,
-    /// How often the smallest case fails.
-    rate: Rate,
 }
 
 /// The state of one attempt to shrink a failure. Its methods are spread over the submodules, one stage in each.
@@ -232,14 +224,14 @@ impl<'a, S: Service> Shrinker<'a, S> {
         }
         // The runs that have confirmed the failure do not count against the limits.
         self.spent = Spent::default();
-        let Shrunk { end, rate } = self.shrink(&mut best).await?;
+        let (ending, rate) = self.shrink(&mut best).await?;
         let others = self.report_other_defects(rate).await;
         self.confirm_with_full_waits(&best).await?;
         let test = self.prepare_test(&mut best).await;
-        let ending = match end {
-            _ if self.is_stopped() => ShrinkEnding::Stopped,
-            SearchEnd::Minimal => ShrinkEnding::Minimal,
-            SearchEnd::OutOfBudget => ShrinkEnding::OutOfTries,
+        let ending = if self.is_stopped() {
+            ShrinkEnding::Stopped
+        } else {
+            ending
         };
         Ok(Reproduction {
             test,
@@ -254,23 +246,23 @@ impl<'a, S: Service> Shrinker<'a, S> {
         let mut reports = Vec::new();
         for other in std::mem::take(&mut self.other_defects) {
             if !rate.is_flaky() && self.expects_only_guarantees(&other.sequence).await {
-                // `Ending::Stopped` marks a case whose shrinking is unfinished, so that it gets no pytest file.
+                // `ShrinkEnding::Stopped` marks a case whose shrinking is unfinished, so that it gets no pytest file.
                 reports.push(self.report(other, ShrinkEnding::Stopped, Rate::UNMEASURED));
             }
         }
         reports
     }
 
-    /// Makes `best` as small as the limits allow. The search starts again, at most once for each reason, if an earlier step turns out to
-    /// be the real failure, or if the failure turns out to be flaky.
-    async fn shrink(&mut self, best: &mut Failing) -> Result<Shrunk, NotReproduced> {
+    /// Makes `best` as small as the limits allow. Returns why that has ended, and how often `best` fails. The search starts again, at most
+    /// once for each reason, if an earlier step turns out to be the real failure, or if the failure turns out to be flaky.
+    async fn shrink(&mut self, best: &mut Failing) -> Result<(ShrinkEnding, Rate), NotReproduced> {
         let first_rate = self
             .measure(best, chance::FAILURES_BEFORE_SHRINKING)
             .await?;
         self.runs_per_candidate = first_rate.runs_per_candidate();
         let mut has_root_cause = false;
         loop {
-            let end = self.apply_all_passes(best).await;
+            let ending = self.apply_all_passes(best).await;
             if !has_root_cause && let Some(cause) = Box::pin(self.root_cause(best)).await {
                 *best = cause;
                 has_root_cause = true;
@@ -279,7 +271,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
             let rate = self.measure(best, chance::FAILURES_AFTER_SHRINKING).await?;
             let is_newly_flaky = rate.is_flaky() && self.runs_per_candidate <= 1;
             if !is_newly_flaky {
-                return Ok(Shrunk { end, rate });
+                return Ok((ending, rate));
             }
             // Each candidate ran only once, and may have passed by chance. Try them all again, with reruns.
             self.runs_per_candidate = rate.runs_per_candidate();

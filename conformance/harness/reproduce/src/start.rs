@@ -1,7 +1,7 @@
 //! Builds the [`Sequence`] from which shrinking starts, for `shrink::first`. It ends with one failing step, the *final check*, and the
 //! earlier steps lose their assertions.
 //!
-//! A failure can often be shown by more than one check, and each choice is an [`FinalCheck`]. For example, a restored table lacks an item that
+//! A failure can often be shown by more than one check, and each choice is a [`FinalCheck`]. For example, a restored table lacks an item that
 //! the source table had already lost. One ending scans the source table after its last write, and another is the original Scan of the
 //! restored table. A new check leaves its expected items open, for the [oracle](crate::oracle) to fill in from the reference model.
 //!
@@ -79,8 +79,9 @@ pub fn endings(whole: &Sequence, positions: &[usize], failure: &Failure) -> Vec<
     // A job, such as a restore or an export, has changed a table that it should only read. It may be any table, so each gets an ending that
     // scans it after the steps that wait for the job.
     if failure.is_changed_source() {
-        let job_position = positions.first().copied().unwrap_or(0);
-        return scans_of_all_tables(whole, whole.after_polls(job_position));
+        let position = whole.after_polls(positions.first().copied().unwrap_or(0));
+        let scan = |table: &String| FinalCheck::with_scan(position, table);
+        return whole.tables().iter().map(scan).collect();
     }
     let mut endings = Vec::new();
     // If the table that was written is already wrong, a scan of it may show that without any backup or restore.
@@ -103,14 +104,6 @@ pub fn endings(whole: &Sequence, positions: &[usize], failure: &Failure) -> Vec<
         });
     }
     endings
-}
-
-fn scans_of_all_tables(whole: &Sequence, position: usize) -> Vec<FinalCheck> {
-    let tables = whole.tables();
-    tables
-        .iter()
-        .map(|table| FinalCheck::with_scan(position, table))
-        .collect()
 }
 
 /// For each table that is written, a scan right after its last write.

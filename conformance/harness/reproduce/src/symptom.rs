@@ -188,10 +188,6 @@ impl Failure {
         &self.finding
     }
 
-    fn wrong_items(&self) -> &WrongItems {
-        &self.wrong_items
-    }
-
     /// The position of the step that has failed. `None` if the finding belongs to no particular step of the case.
     pub(crate) fn position(&self) -> Option<usize> {
         self.finding().step.index
@@ -246,7 +242,7 @@ impl Failure {
 
     /// The keys of the wrong items in the whole read that this failure comes from.
     pub(crate) fn wrong_keys(&self) -> &[Value] {
-        &self.wrong_items().wrong_keys
+        &self.wrong_items.wrong_keys
     }
 
     /// The names of the wrong attributes. The place of a difference is like `["item", "colour", ...]`, so each is the second segment.
@@ -269,9 +265,7 @@ impl Failure {
                 counts: Some(counts),
                 ..
             } => counts.read > counts.extra + counts.changed,
-            Kind::Generated { expected_count, .. } => {
-                expected_count > self.wrong_items().lost_count
-            }
+            Kind::Generated { expected_count, .. } => expected_count > self.wrong_items.lost_count,
             _ => false,
         }
     }

@@ -92,15 +92,7 @@ fn needed_tables(step: &Step) -> BTreeSet<String> {
     tables
 }
 
-/// A step that only waits for a table or a job.
-struct WaitingStep<'s> {
-    /// The name of the table or the ARN of the job, as the step writes it.
-    resource: &'s str,
-    /// The state that it waits for.
-    state: Value,
-}
-
-/// For each [resource](Poll::resource), the states that earlier polls have waited for.
+/// For the name of each table and the ARN of each job, as steps write them, the states that earlier polls have waited for.
 type ReachedStates = BTreeMap<String, Vec<Value>>;
 
 /// Removes a poll if an earlier one has waited for the same state, and nothing has changed the table or the job since.
@@ -108,7 +100,7 @@ fn remove_redundant_polls(steps: &mut Vec<Step>) {
     let mut reached = ReachedStates::new();
     steps.retain(|step| {
         forget_changed_resources(&mut reached, step);
-        let Some(WaitingStep { resource, state }) = as_poll(step) else {
+        let Some((resource, state)) = as_poll(step) else {
             return true;
         };
         let states = reached.entry(resource.to_owned()).or_default();
@@ -139,20 +131,14 @@ fn forget_changed_resources(reached: &mut ReachedStates, step: &Step) {
     }
 }
 
-/// `None` if the step does anything but wait for a table or a job.
-fn as_poll(step: &Step) -> Option<WaitingStep<'_>> {
+/// The table or the job for which a step waits, and the state that it waits for. `None` if the step does anything else.
+fn as_poll(step: &Step) -> Option<(&str, Value)> {
     match &step.action {
-        Action::Table(poll) => Some(WaitingStep {
-            resource: poll.table.as_str(),
-            state: json!(poll.becomes),
-        }),
+        Action::Table(poll) => Some((&poll.table, json!(poll.becomes))),
         Action::Call(call) if step.awaits_work() && !step.binds() => {
             let mut fields = ["BackupArn", "ExportArn", "ImportArn"].into_iter();
             let arn = fields.find_map(|field| call.input.text(field))?;
-            Some(WaitingStep {
-                resource: arn,
-                state: json!(call.until),
-            })
+            Some((arn, json!(call.until)))
         }
         _ => None,
     }

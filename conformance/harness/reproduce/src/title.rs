@@ -1,5 +1,4 @@
-//! Describes the failure of a [`Reproduction`], a shrunk case, as a title for reports and as the name of its test. The *final check* is the
-//! last step of that case, which is the one that fails.
+//! Describes the failure of a [`Reproduction`], a shrunk case, as a title for reports and as the name of its test.
 //!
 //! A title has up to three parts, as in "an import ends as FAILED with Delimiter (ItemValidationError)":
 //!
@@ -80,10 +79,7 @@ impl Reproduction {
     /// The error of a request, or the FailureCode of a job, that should have succeeded. `None` if there is none, or the symptom names it.
     fn error(&self) -> Option<String> {
         if let Some(code) = self.failure_code() {
-            if code.is_empty() {
-                return None;
-            }
-            return Some(code.to_owned());
+            return (!code.is_empty()).then(|| code.to_owned());
         }
         let is_in_symptom = story::title_of_earlier_cause(self.finding()).is_some();
         let should_have_succeeded = self.check().is_items() || self.rejects_call();

@@ -5,11 +5,11 @@
 //! calls them, and then compares the items of all tables.
 
 use lookback_cases::case::Expectation;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::backups::call_on_backup;
+use super::backups::{call_on_backup, with_backup_status};
 use crate::operation::Number;
-use crate::step::{body, call, call_on_table, error, full_name, no_such_table};
+use crate::step::{call, call_on_table, error, full_name, no_such_table};
 use crate::{Api, Machine};
 
 /// How many backups, deleted backups and imports are looked at. A restart is most likely to lose the latest.
@@ -76,9 +76,4 @@ impl Machine {
             self.send(call(Api::DescribeImport, input));
         }
     }
-}
-
-/// Expects a DescribeBackup to report a status that matches this pattern.
-fn with_backup_status(pattern: Value) -> Expectation {
-    body(json!({ "BackupDescription": { "BackupDetails": { "BackupStatus": pattern } } }))
 }

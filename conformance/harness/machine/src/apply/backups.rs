@@ -1,7 +1,8 @@
 //! Appends the steps that create, poll and delete on-demand backups. Called from `Machine::apply` and `jobs`.
 
+use lookback_cases::case::Expectation;
 use lookback_cases::program::Call;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::operation::{Name, Number, Writers};
 use crate::state::backups::{Backup, BackupKind};
@@ -91,15 +92,16 @@ impl Machine {
 
 /// The poll that waits until the backup with this ARN is available.
 pub(super) fn describe_until_available(arn: String) -> Call {
-    let is_available =
-        json!({ "BackupDescription": { "BackupDetails": { "BackupStatus": "AVAILABLE" } } });
     let describe = call(Api::DescribeBackup, json!({ "BackupArn": arn }));
-    describe.until(body(is_available), POLL_S_MAX)
+    describe.until(with_backup_status(json!("AVAILABLE")), POLL_S_MAX)
+}
+
+/// Expects a DescribeBackup to report a status that matches this pattern.
+pub(super) fn with_backup_status(pattern: Value) -> Expectation {
+    body(json!({ "BackupDescription": { "BackupDetails": { "BackupStatus": pattern } } }))
 }
 
 pub(super) fn call_on_backup(operation: Api, number: Number) -> Call {
-    call(
-        operation,
-        json!({ "BackupArn": variable("backup", number) }),
-    )
+    let input = json!({ "BackupArn": variable("backup", number) });
+    call(operation, input)
 }

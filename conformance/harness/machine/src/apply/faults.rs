@@ -96,7 +96,9 @@ impl Machine {
         self.push(Action::Restart(program::Restart { fault, input }));
         self.state.may_take(RESTART_S);
         if restart.load.is_some() {
-            self.delete_busy_table(&busy_table);
+            self.label_next_steps("deletion of a table", "TABLE-012");
+            self.send(call_on_table(Api::DeleteTable, &busy_table));
+            self.await_table(&busy_table, "GONE", CHANGE_S_MAX);
         }
     }
 
@@ -106,12 +108,6 @@ impl Machine {
         self.label_next_steps("new table", "TABLE-001");
         self.send(call(Api::CreateTable, input));
         self.await_table(table, "ACTIVE", CHANGE_S_MAX);
-    }
-
-    fn delete_busy_table(&mut self, table: &str) {
-        self.label_next_steps("deletion of a table", "TABLE-012");
-        self.send(call_on_table(Api::DeleteTable, table));
-        self.await_table(table, "GONE", CHANGE_S_MAX);
     }
 
     /// The reads whose responses a restart must not change: those of what the program has made, and of what it has deleted.

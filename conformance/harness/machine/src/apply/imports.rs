@@ -1,7 +1,5 @@
 //! Appends the steps that upload objects to S3, and that import those objects or the files of an export. Called from `Machine::apply`.
 //! `jobs` compares the new table when the import has ended.
-//!
-//! Some steps differ in a [probe](crate::probes), a short program that finds out whether the service supports one feature.
 
 use lookback_cases::case::files::Compress;
 use lookback_cases::program::{Action, Call};

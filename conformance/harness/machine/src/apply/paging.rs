@@ -8,17 +8,14 @@ use serde_json::{Value, json};
 
 use super::backups::describe_until_available;
 use super::listings::{Arns, BACKUPS};
-use crate::attribute::{Attribute, Scalar};
+use crate::attribute::Scalar;
 use crate::definition::Definition;
 use crate::goal::PageChange;
+use crate::sample::KEYS;
 use crate::step::{body, call, full_name, merged, pages_of_items, variable, variable_name};
 use crate::time::POLL_S_MAX;
 use crate::{Api, Machine};
 
-const KEYS: [Attribute; 2] = [
-    Attribute::new("pk", Scalar::S),
-    Attribute::new("sk", Scalar::N),
-];
 const PARTITION: &str = "paged";
 
 /// The sort keys of the items on the first page of the Query, and of those after it. The cursor is the last key of the first page.

@@ -76,28 +76,19 @@ impl Machine {
         let status = self.state.token_status(sent);
         let sent = self.mark_as_resent(token);
         // `precondition::allows_repetition` lets only an import be repeated while the status of its token is uncertain.
-        let is_expired = status == TokenStatus::Expired;
         match sent.kind {
-            SentKind::Transaction(write) => {
-                if is_expired {
-                    self.repeat_expired_transaction(&write, sent.token);
-                } else {
-                    self.repeat_known_transaction(&write, sent.request);
-                }
+            SentKind::Transaction(write) if status == TokenStatus::Expired => {
+                self.repeat_expired_transaction(&write, sent.token);
             }
-            SentKind::Export(export) => {
-                if is_expired {
-                    self.repeat_expired_export(&export, sent.token);
-                } else {
-                    self.repeat_known_export(&export, sent.request);
-                }
+            SentKind::Transaction(write) => self.repeat_known_transaction(&write, sent.request),
+            SentKind::Export(export) if status == TokenStatus::Expired => {
+                self.repeat_expired_export(&export, sent.token);
             }
-            SentKind::Import(import) => match status {
-                TokenStatus::Remembered => self.repeat_known_import(&import, sent.request),
-                TokenStatus::Uncertain | TokenStatus::Expired => {
-                    self.repeat_possibly_forgotten_import(sent.request);
-                }
-            },
+            SentKind::Export(export) => self.repeat_known_export(&export, sent.request),
+            SentKind::Import(import) if status == TokenStatus::Remembered => {
+                self.repeat_known_import(&import, sent.request);
+            }
+            SentKind::Import(_) => self.repeat_possibly_forgotten_import(sent.request),
         }
     }
 

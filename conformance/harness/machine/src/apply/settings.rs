@@ -64,11 +64,8 @@ impl Machine {
 
     fn disable_recovery(&mut self, name: Name, writers: Option<&Writers>) {
         self.state.existing_mut(name).window = None;
-        self.update_recovery(
-            name,
-            &json!({ "PointInTimeRecoveryEnabled": false }),
-            writers,
-        );
+        let specification = json!({ "PointInTimeRecoveryEnabled": false });
+        self.update_recovery(name, &specification, writers);
     }
 
     fn update_recovery(&mut self, name: Name, specification: &Value, writers: Option<&Writers>) {
@@ -97,11 +94,8 @@ impl Machine {
     fn toggle_protection(&mut self, name: Name, writers: Option<&Writers>) {
         let is_protected = self.state.existing(name).is_protected();
         self.label_next_steps("deletion protection", "TABLE-014");
-        self.update_table(
-            name,
-            json!({ "DeletionProtectionEnabled": !is_protected }),
-            writers,
-        );
+        let fields = json!({ "DeletionProtectionEnabled": !is_protected });
+        self.update_table(name, fields, writers);
         // DynamoDB throttles a second change that follows at once.
         self.wait(BAND_S);
     }
@@ -112,16 +106,12 @@ impl Machine {
         let arn = self.arn(name);
         let request = if tags.contains(&tag) {
             tags.retain(|other| *other != tag);
-            call(
-                Api::UntagResource,
-                json!({ "ResourceArn": arn, "TagKeys": [TOGGLED_TAG] }),
-            )
+            let input = json!({ "ResourceArn": arn, "TagKeys": [TOGGLED_TAG] });
+            call(Api::UntagResource, input)
         } else {
             tags.push(tag.clone());
-            call(
-                Api::TagResource,
-                json!({ "ResourceArn": arn, "Tags": [tag] }),
-            )
+            let input = json!({ "ResourceArn": arn, "Tags": [tag] });
+            call(Api::TagResource, input)
         };
         self.note_settings(name, json!({ "Tags": tags }));
         self.label_next_steps("change of tags", "TAG-001");

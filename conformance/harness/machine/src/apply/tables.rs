@@ -117,7 +117,7 @@ impl Machine {
         }
         let period_days = table.window.as_ref()?.period_days;
         // It is not known whether a SYSTEM backup has indexes (SYSTEM-BACKUP-011). If a service restores them, they have to be right.
-        // A probe (a short program that tests for a feature) does not rely on them, and compares only the table.
+        // A probe does not rely on them, and compares only the table.
         let shape = if self.has(Feature::SystemIndexes) && !self.is_probe() {
             Shape {
                 is_complete: false,

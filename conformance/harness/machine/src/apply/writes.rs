@@ -92,12 +92,8 @@ impl Machine {
             ItemAction::Put(_) => "ITEM-004",
             _ => "ITEM-015",
         };
-        let request = write.request(&full_name, None);
-        self.send_rejected(
-            request.known("the request of a write"),
-            "live table",
-            clause,
-        );
+        let request = write.request(&full_name, None).known("a request");
+        self.send_rejected(request, "live table", clause);
     }
 
     /// Sends a request, and lets the `writers`, if any, write while it waits for its response.
@@ -117,12 +113,14 @@ impl Machine {
         let mut used_keys = BTreeSet::new();
         for write in &writers.writes {
             let has_own_valid_keys = self.claim_keys(write, &mut used_keys);
-            if has_own_valid_keys && write.has_request() {
-                if deleted_table.is_some_and(|table| write.changes_table(table)) {
-                    self.write_during_deletion(write);
-                } else {
-                    self.write(write);
-                }
+            if !has_own_valid_keys || !write.has_request() {
+                continue;
+            }
+            if !deleted_table.is_some_and(|table| write.changes_table(table)) {
+                self.write(write);
+            } else if write.route == Route::Single {
+                // A table that is being deleted gets only single writes, which may or may not take effect.
+                self.send_write(write, self.request_of(write, None), WriteEffect::Possible);
             }
         }
         let overlap = if writers.at_once {
@@ -132,13 +130,6 @@ impl Machine {
         };
         self.overlap_from(position_of_request, overlap);
         self.origin = origin_of_request;
-    }
-
-    /// Sends a write to a table that is being deleted, so that it may or may not take effect. Skips all but [`Route::Single`] writes.
-    fn write_during_deletion(&mut self, write: &ItemWrite) {
-        if write.route == Route::Single {
-            self.send_write(write, self.request_of(write, None), WriteEffect::Possible);
-        }
     }
 
     /// Adds the keys of a write to the used ones. Returns false at the first change that is invalid, or whose key was used already. The

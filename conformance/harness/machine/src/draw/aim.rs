@@ -121,7 +121,7 @@ impl Draw {
             if !open.contains(&goal) {
                 continue;
             }
-            if self.try_repeatedly(&goal, &mut open) {
+            if (1..=TRIES_MAX).any(|try_number| self.try_for(&goal, try_number, &mut open)) {
                 count += 1;
             } else {
                 // A try also succeeds if it reaches any open field of this operation. None did, so give up on those fields too.
@@ -129,16 +129,6 @@ impl Draw {
             }
         }
         count
-    }
-
-    /// Makes tries until one is kept. Returns `false` if none of [`TRIES_MAX`] is.
-    fn try_repeatedly(&mut self, goal: &Goal, open: &mut BTreeSet<Goal>) -> bool {
-        for try_number in 1..=TRIES_MAX {
-            if self.try_for(goal, try_number, open) {
-                return true;
-            }
-        }
-        false
     }
 
     /// Makes one try, and returns whether its steps were kept. They are kept if they reach `goal`, or an `open` field goal of the same

@@ -7,6 +7,7 @@ use super::Draw;
 use crate::Feature;
 use crate::operation::Operation::{self, CreateBackup, DeleteBackup, Wait};
 use crate::operation::{Name, RestoreSource};
+use crate::random::Random;
 use crate::time::{BAND_S, INSTANT_S};
 
 /// Each check restores every backup, so one is deleted when there are more than this.
@@ -23,8 +24,8 @@ impl Draw {
         if !self.has(Feature::Backups) {
             return;
         }
-        let waits_before = self.percent_chance(85);
-        let waits_after = self.percent_chance(75);
+        let waits_before = self.rng.chance(85);
+        let waits_after = self.rng.chance(75);
         if waits_before {
             self.apply(Wait(BAND_S));
         }
@@ -35,7 +36,7 @@ impl Draw {
         // A service may give the backups of two tables in one second the same id or file.
         if let Some(other) = self.any_table()
             && other != table
-            && self.percent_chance(30)
+            && self.rng.chance(30)
         {
             self.apply(CreateBackup(other));
         }
@@ -60,7 +61,7 @@ impl Draw {
         }
         let first = self.state().backups.len();
         for _ in 0..SERIES_LENGTH {
-            if self.percent_chance(75) {
+            if self.rng.chance(75) {
                 self.send_writes_of_one_kind(table);
             }
             self.apply_all([Wait(BAND_S), CreateBackup(table), Wait(BAND_S)]);
@@ -74,13 +75,11 @@ impl Draw {
     /// Deletes a random on-demand backup, unless it is the only one.
     pub fn delete_spare_backup(&mut self) {
         let backups = self.state().on_demand_backups();
-        let Some(number) = self.rng.choose(&backups) else {
-            return;
-        };
-        if backups.len() == 1 {
-            return;
+        if let Some(number) = self.rng.choose(&backups)
+            && backups.len() > 1
+        {
+            self.apply(DeleteBackup(number));
         }
-        self.apply(DeleteBackup(number));
     }
 
     /// Like [`Self::delete_spare_backup`], but deletes even the only one. Returns whether that was possible.
@@ -111,24 +110,15 @@ impl Draw {
             return;
         }
 
-        // At most one of the two follows.
-        let has_tried_deletion = self.perhaps_delete_restored_backup(source);
-        if !has_tried_deletion && self.percent_chance(20) {
+        // The service may reject the deletion of a backup that is being restored, so only programs with rejections try it.
+        if let RestoreSource::Backup(number) = source
+            && self.rng.chance(10)
+            && self.world.has_rejections
+        {
+            self.apply(DeleteBackup(number));
+        } else if self.rng.chance(20) {
             self.start_restore(table);
         }
-    }
-
-    /// If the source of a running restore is a backup, may try to delete it. Returns whether it has tried.
-    fn perhaps_delete_restored_backup(&mut self, source: RestoreSource) -> bool {
-        let RestoreSource::Backup(number) = source else {
-            return false;
-        };
-        // The service may reject the deletion of a backup that is being restored, so only programs with rejections try it.
-        let tries_deletion = self.percent_chance(10) && self.world.has_rejections;
-        if tries_deletion {
-            self.apply(DeleteBackup(number));
-        }
-        tries_deletion
     }
 
     /// A backup or a point in time to restore. `None` if there is neither.

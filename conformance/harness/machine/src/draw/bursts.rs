@@ -34,15 +34,6 @@ pub(super) enum Burst {
     Retries,
 }
 
-/// Whether a program with a burst uses a feature.
-#[derive(Clone, Copy)]
-pub(super) enum FeatureUse {
-    Always,
-    Never,
-    /// The plan decides, as for any other program.
-    AsUsual,
-}
-
 /// A [`Burst::SmallItems`] of fewer items than this goes on to delete most of them.
 pub(super) const DELETED_ITEMS_MAX: u64 = 1_000;
 
@@ -81,22 +72,20 @@ impl Burst {
         )
     }
 
-    pub fn use_of(self, feature: Feature) -> FeatureUse {
+    /// Whether a program with this burst always uses a feature, or never. `None` if the plan decides, as for any other program.
+    pub fn uses(self, feature: Feature) -> Option<bool> {
         match (self, feature) {
             // This burst is one import, and needs nothing else.
-            (Self::Objects, Feature::Imports) => FeatureUse::Always,
-            (Self::Objects, _) => FeatureUse::Never,
+            (Self::Objects, _) => Some(feature == Feature::Imports),
             // These features are the subject of the burst.
-            (Self::Expiry, Feature::TimeToLive) => FeatureUse::Always,
-            (Self::Retries, Feature::Transactions | Feature::Tokens) => FeatureUse::Always,
+            (Self::Expiry, Feature::TimeToLive) => Some(true),
+            (Self::Retries, Feature::Transactions | Feature::Tokens) => Some(true),
             // The time to live and filters would exclude some of the burst's items from a recovery.
-            (_, Feature::TimeToLive | Feature::FilteredExports) => FeatureUse::Never,
+            (_, Feature::TimeToLive | Feature::FilteredExports) => Some(false),
             // The items should go through every file format, and every way to recover them.
-            (_, Feature::IonExports | Feature::IonImports | Feature::CsvImports) => {
-                FeatureUse::Always
-            }
-            _ if feature.is_path() => FeatureUse::Always,
-            _ => FeatureUse::AsUsual,
+            (_, Feature::IonExports | Feature::IonImports | Feature::CsvImports) => Some(true),
+            _ if feature.is_path() => Some(true),
+            _ => None,
         }
     }
 }
@@ -136,10 +125,8 @@ impl Draw {
             self.apply(Operation::Export(export));
         }
         if self.has(Feature::PointInTime) {
-            self.apply(Operation::restore(RestoreSource::Instant {
-                table,
-                instant,
-            }));
+            let source = RestoreSource::Instant { table, instant };
+            self.apply(Operation::restore(source));
         }
     }
 }

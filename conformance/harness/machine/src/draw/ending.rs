@@ -6,6 +6,7 @@ use super::{Draw, Plan};
 use crate::Feature;
 use crate::operation::Operation::{self, Await, DeleteBackup, Wait};
 use crate::operation::{Number, Overrides, RestoreSource};
+use crate::random::Random;
 use crate::time::{DAY_S, HOUR_S, RETENTION_S};
 
 // A check takes one count for two things: the earlier times of each table that it recovers, and the earlier exports that it reads again.
@@ -41,7 +42,7 @@ impl Draw {
             }
             self.remove_table(table);
         }
-        if self.percent_chance(40) && !must_keep_items {
+        if self.rng.chance(40) && !must_keep_items {
             self.wait_for_days();
         }
         self.check_invariant(REREAD_ONE_EXPORT);
@@ -98,21 +99,20 @@ impl Draw {
             provisions: true,
             ..Overrides::default()
         };
-        if !self.try_apply(Operation::Restore {
+        let restore = Operation::Restore {
             source: RestoreSource::Backup(FIRST_BACKUP),
             name: None,
             overrides,
-        }) {
-            return;
+        };
+        if self.try_apply(restore) {
+            self.apply(Await);
         }
-        self.apply(Await);
     }
 
     /// Checks that on-demand backups are still restorable after more than a year, because they never expire.
     fn check_after_a_year(&mut self) {
-        if !self.try_apply(Wait(370 * DAY_S)) {
-            return;
+        if self.try_apply(Wait(370 * DAY_S)) {
+            self.apply(Operation::check(REREAD_NO_EXPORT));
         }
-        self.apply(Operation::check(REREAD_NO_EXPORT));
     }
 }

@@ -129,10 +129,7 @@ impl Draw {
 
     /// Removes the tables and the indexes that need a feature which the program does not use.
     fn remove_unsupported(&self, tables: &mut Vec<ExpiringTable>) {
-        tables.retain(|table| match table.role.feature() {
-            Some(feature) => self.has(feature),
-            None => true,
-        });
+        tables.retain(|table| table.role.feature().is_none_or(|it| self.has(it)));
         for table in tables {
             table.definition.indexes.retain(|index| {
                 if index.is_local {

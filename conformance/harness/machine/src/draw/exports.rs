@@ -24,15 +24,12 @@ impl Draw {
         let Some(export) = export else {
             return;
         };
-        if !self.apply_perhaps_amid_writes(
-            WRITES_DURING_EXPORT_PERCENT,
-            table,
-            Operation::Export(export),
-        ) {
+        let export = Operation::Export(export);
+        if !self.apply_perhaps_amid_writes(WRITES_DURING_EXPORT_PERCENT, table, export) {
             return;
         }
         if let Some(other) = self.any_table()
-            && self.percent_chance(40)
+            && self.rng.chance(40)
         {
             self.start_exports(other);
         }
@@ -51,7 +48,7 @@ impl Draw {
             return None;
         }
         let scope = match self.any_earlier_instant(table, BAND_S) {
-            Some(instant) if self.percent_chance(60) => ExportScope::Instant(instant),
+            Some(instant) if self.rng.chance(60) => ExportScope::Instant(instant),
             _ => ExportScope::Present,
         };
         Some(self.any_export(table, scope))
@@ -67,10 +64,7 @@ impl Draw {
         if !self.has(Feature::Exports) || !self.world.has_rejections {
             return;
         }
-        if !self.try_apply(Operation::StrayExport(table)) {
-            return;
-        }
-        if self.percent_chance(50) {
+        if self.try_apply(Operation::StrayExport(table)) && self.rng.chance(50) {
             self.start_exports(table);
         }
     }
@@ -97,9 +91,9 @@ impl Draw {
         }
         let from = self.state().next_instant();
         self.save_quiet_instant(BAND_S);
-        if self.percent_chance(40) {
+        if self.rng.chance(40) {
             self.change_items_slightly(table);
-        } else if self.percent_chance(65) {
+        } else if self.rng.chance(65) {
             self.send_writes_of_one_kind(table);
         }
         self.save_quiet_instant(PERIOD_S_MIN);

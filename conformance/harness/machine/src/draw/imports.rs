@@ -9,6 +9,9 @@ use crate::operation::{Import, ImportFiles, Name, Operation};
 use crate::random::Random;
 use crate::{Feature, Item};
 
+/// So many items in each object puts them all into one.
+pub(super) const ALL_IN_ONE_OBJECT: usize = usize::MAX;
+
 /// Files that can be imported, and the keys that their items have.
 pub(super) struct ImportSource {
     pub files: ImportFiles,
@@ -23,7 +26,7 @@ impl Draw {
         }
         // The table of an import without a name is only compared.
         let mut name = None;
-        if self.percent_chance(45) {
+        if self.rng.chance(45) {
             name = self.free_name(None);
         }
         // All uploads come first, because an upload waits for running imports.
@@ -41,7 +44,7 @@ impl Draw {
 
     fn import_source(&mut self) -> Option<ImportSource> {
         match self.exported_files() {
-            Some(source) if self.percent_chance(30) => Some(source),
+            Some(source) if self.rng.chance(30) => Some(source),
             _ => self.upload(),
         }
     }
@@ -89,7 +92,7 @@ impl Draw {
                 import.name = None;
             }
             self.apply(Operation::Import(import));
-        } else if import.name.is_some() && self.percent_chance(40) {
+        } else if import.name.is_some() && self.rng.chance(40) {
             self.repeat_after_writes(token);
         }
     }
@@ -109,7 +112,7 @@ impl Draw {
         };
         let is_invalid = has_invalid_item(&object, &import.definition);
         let overwrite_percent = if is_invalid { 60 } else { 12 };
-        if !self.percent_chance(overwrite_percent) {
+        if !self.rng.chance(overwrite_percent) {
             return false;
         }
 
@@ -143,10 +146,9 @@ impl Draw {
 
     /// Uploads these items in one object, imports them, and compares the table.
     pub fn import_items(&mut self, schema: &[Attribute], encoding: ImportEncoding, items: &[Item]) {
-        let Some(files) = self.upload_in_one_object(encoding, items) else {
-            return;
-        };
-        self.import_and_await(files, schema, self.world.index_percent);
+        if let Some(files) = self.upload_items(encoding, items, ALL_IN_ONE_OBJECT) {
+            self.import_and_await(files, schema, self.world.index_percent);
+        }
     }
 
     /// Imports files into a table that has each possible index with a probability of `index_percent`, and compares it.
@@ -157,10 +159,9 @@ impl Draw {
         index_percent: u32,
     ) {
         let definition = self.imported_definition(&files, schema, index_percent);
-        if !self.try_apply(Operation::Import(Import::plain(files, definition))) {
-            return;
+        if self.try_apply(Operation::Import(Import::plain(files, definition))) {
+            self.apply(Operation::Await);
         }
-        self.apply(Operation::Await);
     }
 }
 

@@ -36,7 +36,7 @@ enum SlightChange<'a> {
 impl Draw {
     /// A new item with this key. Its index key attributes have the right types, so no index causes it to be rejected.
     pub fn any_item(&mut self, key: &Item) -> Item {
-        let has_only_key = self.percent_chance(5);
+        let has_only_key = self.rng.chance(5);
         if has_only_key {
             return key.clone();
         }
@@ -47,22 +47,18 @@ impl Draw {
             item.insert(name.to_owned(), self.any_value());
         }
         for index_key in self.world.index_keys() {
-            if self.percent_chance(60) {
+            if self.rng.chance(60) {
                 item.insert(index_key.name.to_owned(), self.any_index_value(index_key));
             }
         }
-        if self.percent_chance(70) {
+        if self.rng.chance(70) {
             item.insert("n".to_owned(), self.small_number());
         }
-        if self.percent_chance(20) {
-            item.insert(
-                "l".to_owned(),
-                json!({ "L": [self.any_flat_value(), self.any_flat_value()] }),
-            );
-            item.insert(
-                "m".to_owned(),
-                json!({ "M": { "a": self.any_flat_value() } }),
-            );
+        if self.rng.chance(20) {
+            let list = json!({ "L": [self.any_flat_value(), self.any_flat_value()] });
+            let map = json!({ "M": { "a": self.any_flat_value() } });
+            item.insert("l".to_owned(), list);
+            item.insert("m".to_owned(), map);
             item.insert("s".to_owned(), json!({ "SS": ["x", "y"] }));
         }
         item.extend(key.clone());
@@ -83,7 +79,7 @@ impl Draw {
         earlier_items.extend(earlier_items.last().cloned());
 
         let item = match self.perhaps_one_of(35, &earlier_items) {
-            Some(earlier) if self.percent_chance(80) => self.slightly_changed(key, &earlier),
+            Some(earlier) if self.rng.chance(80) => self.slightly_changed(key, &earlier),
             Some(earlier) => Item::clone(&earlier),
             None => {
                 let mut item = self.any_item(key);
@@ -107,7 +103,7 @@ impl Draw {
 
     fn perhaps_add_expiry(&mut self, item: &mut Item) {
         if let Some((name, value)) = self.any_expiry_attribute()
-            && self.percent_chance(30)
+            && self.rng.chance(30)
         {
             item.insert(name.to_owned(), value);
         }
@@ -127,8 +123,8 @@ impl Draw {
             for value in lookalikes(old) {
                 changes.push(SlightChange::Replace { name, value });
             }
-            if self.percent_chance(30) {
-                changes.push(if self.percent_chance(50) {
+            if self.rng.chance(30) {
+                changes.push(if self.rng.chance(50) {
                     SlightChange::Rename(name)
                 } else {
                     SlightChange::Remove(name)

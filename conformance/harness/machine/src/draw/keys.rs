@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use lookback_traffic::rng::SeededRng;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::Draw;
 use super::hard::pairs;
@@ -99,14 +99,8 @@ impl KeyPool {
     fn add_joined_texts(&mut self, rng: &mut SeededRng, rare_count: usize) {
         let rare = rng.sample(RARE_SEPARATORS.to_vec(), rare_count);
         for separator in COMMON_SEPARATORS.into_iter().chain(rare) {
-            self.add([
-                json!({ "S": format!("a{separator}b") }),
-                json!({ "S": "c" }),
-            ]);
-            self.add([
-                json!({ "S": "a" }),
-                json!({ "S": format!("b{separator}c") }),
-            ]);
+            self.add([&format!("a{separator}b"), "c"].map(|text| Scalar::S.value(text)));
+            self.add(["a", &format!("b{separator}c")].map(|text| Scalar::S.value(text)));
         }
     }
 

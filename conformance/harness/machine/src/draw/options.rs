@@ -100,13 +100,9 @@ impl State {
             seed: Some(rng.new_seed()),
         });
         // Prefer a filter that selects some items but not all, because it can reveal errors in both directions.
-        for filter in filters {
-            if self.is_split_by(table, filter) {
-                return filter;
-            }
-        }
         let [first, ..] = filters;
-        first
+        let splitting = filters.into_iter().find(|&it| self.is_split_by(table, it));
+        splitting.unwrap_or(first)
     }
 
     /// Whether a filter selects some of a table's first items, but not all.

@@ -10,7 +10,7 @@ use lookback_traffic::rng::SeededRng;
 
 use super::Draw;
 use super::aim::Aim;
-use super::bursts::{Burst, FeatureUse};
+use super::bursts::Burst;
 use super::deck::CHECK_INTERVAL;
 use crate::feature::FEATURES;
 use crate::goal::{Goal, GoalGroup};
@@ -171,16 +171,11 @@ fn features(rng: &mut SeededRng, number: u64, burst: Option<Burst>) -> BTreeSet<
     let mut features = BTreeSet::new();
     for row in FEATURES {
         let is_in_subset = rng.below(100) < row.sparse_percent;
-        let use_in_burst = match burst {
-            Some(burst) => burst.use_of(row.feature),
-            None => FeatureUse::AsUsual,
-        };
-        let is_used = match use_in_burst {
-            FeatureUse::Always => true,
-            FeatureUse::Never => false,
-            FeatureUse::AsUsual if is_sparse => is_in_subset,
-            FeatureUse::AsUsual if row.feature == Feature::TimeToLive => has_time_to_live,
-            FeatureUse::AsUsual => true,
+        let is_used = match burst.and_then(|it| it.uses(row.feature)) {
+            Some(is_used_in_burst) => is_used_in_burst,
+            None if is_sparse => is_in_subset,
+            None if row.feature == Feature::TimeToLive => has_time_to_live,
+            None => true,
         };
         if is_used {
             features.insert(row.feature);

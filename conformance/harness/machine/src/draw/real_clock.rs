@@ -15,6 +15,7 @@ use super::{Draw, Plan};
 use crate::object::ImportFormat;
 use crate::operation::Operation::{self, Await, AwaitRestorable, DeleteBackup, SaveInstant, Wait};
 use crate::operation::{Export, ExportScope, Name, Number};
+use crate::random::Random;
 use crate::state::State;
 use crate::time::{BAND_S, INSTANT_S, PERIOD_S_MIN};
 use crate::{Feature, Known};
@@ -109,7 +110,7 @@ impl Draw {
         }
         // A store may keep the new backup as a difference from the earlier one, or let them share their items.
         if let Some(number) = earlier_backup
-            && self.percent_chance(60)
+            && self.rng.chance(60)
         {
             self.apply(DeleteBackup(number));
         }
@@ -166,10 +167,7 @@ impl Draw {
         }
         self.send_writes_of_one_kind(table);
         let second = self.state().backups.len();
-        if !self.take_backup_at_once(table) {
-            return None;
-        }
-        Some(second)
+        self.take_backup_at_once(table).then_some(second)
     }
 
     /// Waits for a minute if there is time. It saves a time near the start, and on a service without lag waits until that is

@@ -38,7 +38,7 @@ impl Draw {
         let enabling = Configure(table, Setting::Recovery { period_days });
         let is_enabled =
             self.apply_perhaps_amid_writes(WRITES_DURING_ENABLING_PERCENT, table, enabling);
-        if is_enabled && self.percent_chance(60) {
+        if is_enabled && self.rng.chance(60) {
             self.save_quiet_instant(BAND_S);
         }
     }
@@ -50,7 +50,7 @@ impl Draw {
             return;
         }
         self.send_batch(table);
-        if self.percent_chance(85) {
+        if self.rng.chance(85) {
             self.enable_recovery(table);
         }
     }
@@ -63,7 +63,7 @@ impl Draw {
         let days = self.rng.one_of(&[1, 2, 2, 7, RETENTION_DAYS]);
         let is_short = days < RETENTION_DAYS;
         // A short recovery period has an effect only if the table's history is longer, so let that much time pass first.
-        if is_short && self.percent_chance(70) {
+        if is_short && self.rng.chance(70) {
             self.send_batch(table);
             self.wait_between_instants((days + 1) * DAY_S);
         }
@@ -71,10 +71,7 @@ impl Draw {
             return;
         }
         // A longer period does not bring old times back: the window only grows as time passes (clause PITR-CFG-018). Test its new end.
-        if is_short && self.percent_chance(40) {
-            if !self.set_recovery_period(table, days + 2) {
-                return;
-            }
+        if is_short && self.rng.chance(40) && self.set_recovery_period(table, days + 2) {
             self.recover_end_of_window(table);
         }
     }
@@ -92,7 +89,7 @@ impl Draw {
         };
         let days = window.period_days;
         // A wait of 35 days uses up much of the time that a program may wait in all, so it is often skipped.
-        if days >= RETENTION_DAYS && !self.percent_chance(40) {
+        if days >= RETENTION_DAYS && !self.rng.chance(40) {
             return;
         }
         let instant = self.state().next_instant();
@@ -107,12 +104,9 @@ impl Draw {
             let export = self.any_export(table, ExportScope::Instant(instant));
             self.apply(Operation::Export(export));
         }
-        if !self.has(Feature::PointInTime) {
-            return;
+        if self.has(Feature::PointInTime) {
+            let source = RestoreSource::Instant { table, instant };
+            self.apply(Operation::restore(source));
         }
-        self.apply(Operation::restore(RestoreSource::Instant {
-            table,
-            instant,
-        }));
     }
 }

@@ -73,7 +73,7 @@ impl Draw {
         let mut used_keys = BTreeSet::new();
         for _ in 0..count_max {
             let table = match self.any_table() {
-                Some(other) if count_max > 1 && self.percent_chance(40) => other,
+                Some(other) if count_max > 1 && self.rng.chance(40) => other,
                 _ => table,
             };
             let key = self.any_key(table)?;
@@ -84,7 +84,7 @@ impl Draw {
             }
         }
         write.by_arn = self.percent_chance_if(Feature::Arns, 25);
-        if route != Route::Batch && self.percent_chance(30) {
+        if route != Route::Batch && self.rng.chance(30) {
             write.condition = Some(self.any_condition());
         }
         write.return_values = self.return_values(&write.changes.first()?.action);
@@ -92,7 +92,7 @@ impl Draw {
     }
 
     fn any_condition(&mut self) -> WriteCondition {
-        if self.percent_chance(50) {
+        if self.rng.chance(50) {
             WriteCondition::Holds
         } else {
             WriteCondition::Fails
@@ -100,7 +100,7 @@ impl Draw {
     }
 
     fn return_values(&mut self, action: &ItemAction) -> Option<&'static str> {
-        if self.percent_chance(70) {
+        if self.rng.chance(70) {
             return None;
         }
         match action {
@@ -160,7 +160,7 @@ impl Draw {
         let member = self.rng.one_of(&["x", "y", "z"]);
         let index_key = self.rng.one_of(&self.world.index_keys());
         let edit = match self.weighted_choice(&EDIT_KINDS) {
-            EditKind::SetPerhapsIfAbsent if self.percent_chance(50) => {
+            EditKind::SetPerhapsIfAbsent if self.rng.chance(50) => {
                 (name, AttributeEdit::SetIfAbsent(self.any_value()))
             }
             EditKind::SetPerhapsIfAbsent | EditKind::Set => {
@@ -187,15 +187,12 @@ impl Draw {
 
     /// Sets or removes a time to live.
     fn edit_of_expiry(&mut self) -> Option<(&'static str, AttributeEdit)> {
-        let sets = self.percent_chance(50);
+        let sets = self.rng.chance(50);
         let (name, value) = self.any_expiry_attribute()?;
-        Some((
-            name,
-            if sets {
-                AttributeEdit::Set(value)
-            } else {
-                AttributeEdit::Remove
-            },
-        ))
+        if sets {
+            Some((name, AttributeEdit::Set(value)))
+        } else {
+            Some((name, AttributeEdit::Remove))
+        }
     }
 }

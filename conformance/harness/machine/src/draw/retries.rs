@@ -111,47 +111,30 @@ impl Draw {
 
     /// Performs an operation that has a token, and returns the token's number. `None` if the operation was not possible.
     fn apply_with_token(&mut self, operation: Operation) -> Option<Number> {
-        if !self.try_apply(operation) {
-            return None;
-        }
-        Some(self.latest_token())
+        self.try_apply(operation).then(|| self.latest_token())
     }
 
     /// The key of the counter with this number, which no other write uses.
     pub fn counter_key(&self, table: Name, number: u64) -> Option<Item> {
         let schema = self.schema_of(table)?;
         let per_partition = 1;
-        Some(numbered_key(
-            &schema,
-            FIRST_COUNTER_KEY + number,
-            per_partition,
-        ))
+        let key_number = FIRST_COUNTER_KEY + number;
+        Some(numbered_key(&schema, key_number, per_partition))
     }
 
     /// Sends one transaction that has a token.
     pub fn transaction_with_token(&mut self, table: Name) {
-        self.increment_counters(table, MAIN_COUNTERS);
+        self.increment_counters(table, MAIN_COUNTERS, None);
     }
 
-    /// Sends a transaction that increments the counter `first` and the next one. Returns its token, or `None` if that was not possible.
-    fn increment_counters(&mut self, table: Name, first: u64) -> Option<Number> {
-        let write = self.counter_transaction(table, first)?;
-        self.apply_with_token(Operation::Write(write))
-    }
-
-    /// Like [`Self::increment_counters`], with a condition on the second counter.
-    fn increment_counters_if(
+    /// Sends a transaction that increments the counter `first` and the next one, with the `condition` on the second. Returns its token, or
+    /// `None` if that was not possible.
+    fn increment_counters(
         &mut self,
         table: Name,
         first: u64,
-        condition: WriteCondition,
+        condition: Option<WriteCondition>,
     ) -> Option<Number> {
-        let mut write = self.counter_transaction(table, first)?;
-        write.condition = Some(condition);
-        self.apply_with_token(Operation::Write(write))
-    }
-
-    fn counter_transaction(&self, table: Name, first: u64) -> Option<ItemWrite> {
         if !self.has(Feature::Transactions) || !self.has(Feature::Tokens) {
             return None;
         }
@@ -159,23 +142,21 @@ impl Draw {
             ItemAction::increment(self.counter_key(table, first)?),
             ItemAction::increment(self.counter_key(table, first + 1)?),
         ];
-        Some(ItemWrite::new(
-            Route::TRANSACTION_WITH_TOKEN,
-            table,
-            increments,
-        ))
+        let mut write = ItemWrite::new(Route::TRANSACTION_WITH_TOKEN, table, increments);
+        write.condition = condition;
+        self.apply_with_token(Operation::Write(write))
     }
 
     /// Resends transactions immediately, late in the ten-minute lifetime of their tokens, and after the tokens have expired.
     fn repeated_transactions(&mut self, table: Name) {
         // The first two are equal but for their tokens, and both have to take effect.
-        let Some(first) = self.increment_counters(table, MAIN_COUNTERS) else {
+        let Some(first) = self.increment_counters(table, MAIN_COUNTERS, None) else {
             return;
         };
-        let Some(second) = self.increment_counters(table, MAIN_COUNTERS) else {
+        let Some(second) = self.increment_counters(table, MAIN_COUNTERS, None) else {
             return;
         };
-        let Some(third) = self.increment_counters(table, OTHER_COUNTERS) else {
+        let Some(third) = self.increment_counters(table, OTHER_COUNTERS, None) else {
             return;
         };
         self.apply_all([Repeat(first), Repeat(second), Repeat(third)]);
@@ -193,13 +174,12 @@ impl Draw {
 
     /// Repeats a transaction after many others, when its condition no longer holds. It still has to succeed.
     fn outdated_transaction(&mut self, table: Name) {
-        let Some(token) =
-            self.increment_counters_if(table, CONDITIONAL_COUNTERS, WriteCondition::Holds)
-        else {
+        let condition = Some(WriteCondition::Holds);
+        let Some(token) = self.increment_counters(table, CONDITIONAL_COUNTERS, condition) else {
             return;
         };
         for _ in 0..INTERVENING_TRANSACTION_COUNT {
-            self.increment_counters(table, OTHER_COUNTERS);
+            self.increment_counters(table, OTHER_COUNTERS, None);
         }
         // The condition demands that the second counter lacks the attribute `ABSENT`, so adding that makes it false.
         let Some(key) = self.counter_key(table, CONDITIONAL_COUNTERS + 1) else {
@@ -214,14 +194,11 @@ impl Draw {
 
     /// Repeats a transaction whose condition fails, and perhaps uses its token for another.
     pub fn cancelled_transaction(&mut self, table: Name) {
-        let Some(token) = self.increment_counters_if(table, MAIN_COUNTERS, WriteCondition::Fails)
-        else {
-            return;
-        };
-        if !self.try_apply(Repeat(token)) {
-            return;
-        }
-        if self.percent_chance(50) {
+        let condition = Some(WriteCondition::Fails);
+        if let Some(token) = self.increment_counters(table, MAIN_COUNTERS, condition)
+            && self.try_apply(Repeat(token))
+            && self.rng.chance(50)
+        {
             self.apply(ReuseToken(token));
         }
     }
@@ -256,10 +233,9 @@ impl Draw {
         // An equal request with another token is a new export.
         self.apply_all([Wait(BAND_S), Operation::Export(export)]);
         self.apply_all([Wait(4 * HOUR_S), Repeat(token)]);
-        if !self.try_apply(Wait(9 * HOUR_S)) {
-            return;
+        if self.try_apply(Wait(9 * HOUR_S)) {
+            self.apply_all([Repeat(token), Wait(BAND_S)]);
         }
-        self.apply_all([Repeat(token), Wait(BAND_S)]);
     }
 
     /// Uploads objects, and draws an import of them.
@@ -302,12 +278,10 @@ impl Draw {
 
     /// Lets an import fail, and then sends the right one, for a table of the same name.
     fn retried_import(&mut self) {
-        let Some(import) = self.import_of_upload(Some(RETRIED_IMPORT)) else {
-            return;
-        };
-        if !self.try_apply(FailImport(import.clone())) {
-            return;
+        if let Some(import) = self.import_of_upload(Some(RETRIED_IMPORT))
+            && self.try_apply(FailImport(import.clone()))
+        {
+            self.apply(Operation::Import(import));
         }
-        self.apply(Operation::Import(import));
     }
 }

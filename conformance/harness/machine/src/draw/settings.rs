@@ -182,7 +182,7 @@ impl Draw {
         let has_class = self.percent_chance_if(EXTRAS_FEATURE, 20);
         let has_tags = self.percent_chance_if(EXTRAS_FEATURE, 15);
         let has_protection = self.percent_chance_if(EXTRAS_FEATURE, 15);
-        let is_protected = has_protection && self.percent_chance(50) && self.can_end_protection();
+        let is_protected = has_protection && self.rng.chance(50) && self.can_end_protection();
         json!({
             "StreamSpecification": has_stream.then_some(stream),
             "TableClass": has_class.then_some(class),
@@ -213,7 +213,7 @@ impl Draw {
         // keys.
         let setting = Setting::ToggleIndex {
             index,
-            defines_only_own_keys: self.percent_chance(85),
+            defines_only_own_keys: self.rng.chance(85),
         };
         self.apply_perhaps_amid_writes(race_percent, name, Configure(name, setting));
     }
@@ -226,14 +226,8 @@ impl Draw {
         let change = Configure(table, setting);
         let is_changed =
             self.apply_perhaps_amid_writes(WRITES_DURING_CHANGE_PERCENT, table, change);
-        if is_changed {
-            self.expect_rejected_deletion_if_protected(table);
-        }
-    }
-
-    /// For a protected table, [`Operation::DeleteTable`] asserts that the service rejects the request, and the table stays.
-    fn expect_rejected_deletion_if_protected(&mut self, table: Name) {
-        if self.is_protected(table) {
+        // The service has to reject the deletion, so the table stays.
+        if is_changed && self.is_protected(table) {
             self.apply(Operation::DeleteTable(table));
         }
     }
@@ -270,7 +264,7 @@ impl Draw {
     fn change_of_capacity(&mut self, table: Name) -> Option<Setting> {
         let old = self.state().table(table)?.definition().clone();
         let mut new = old.clone();
-        if self.percent_chance(45) {
+        if self.rng.chance(45) {
             self.switch_billing_mode(&mut new);
         } else if old.is_provisioned() {
             self.raise_provisioned_capacity(&mut new);
@@ -296,7 +290,7 @@ impl Draw {
             *units += self.rng.below(3);
         }
         for index in global_indexes(definition) {
-            if self.percent_chance(INDEX_CAPACITY_CHANGE_PERCENT) {
+            if self.rng.chance(INDEX_CAPACITY_CHANGE_PERCENT) {
                 index.units += 1;
             }
         }

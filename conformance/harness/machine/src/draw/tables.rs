@@ -31,11 +31,7 @@ impl Draw {
         if !focus_exists {
             self.focus = any;
         }
-        if self.percent_chance(80) {
-            self.focus
-        } else {
-            any
-        }
+        if self.rng.chance(80) { self.focus } else { any }
     }
 
     fn prepare_new_tables(&mut self) {
@@ -68,10 +64,7 @@ impl Draw {
 
     /// Whether a table exists and has deletion protection.
     pub fn is_protected(&self, name: Name) -> bool {
-        match self.state().table(name) {
-            Some(table) => table.is_protected(),
-            None => false,
-        }
+        self.state().table(name).is_some_and(|it| it.is_protected())
     }
 
     /// Fills a newly created, restored or imported table, so that it has data to lose. Items are written before and after point-in-time
@@ -85,12 +78,12 @@ impl Draw {
         let early_count = self.rng.one_of(&[0, count / 3, count]);
         let late_keys = early_keys.split_off(early_count);
         self.put_items(name, &early_keys);
-        if self.percent_chance(85) {
+        if self.rng.chance(85) {
             self.wait_before_enabling_recovery();
             self.enable_recovery(name);
         }
         self.put_items(name, &late_keys);
-        if self.percent_chance(45) {
+        if self.rng.chance(45) {
             self.focus = Some(name);
         }
     }
@@ -102,7 +95,7 @@ impl Draw {
     fn keys_to_fill(&mut self, name: Name) -> Option<Vec<Item>> {
         let schema = self.schema_of(name)?;
         let entries = self.entries_of(name);
-        let gets_usual_keys = entries.is_empty() && self.percent_chance(90);
+        let gets_usual_keys = entries.is_empty() && self.rng.chance(90);
         if !gets_usual_keys {
             let uncertain = entries.iter().filter(|entry| !entry.is_certain());
             return Some(uncertain.map(KeyEntry::owned_key).collect());
@@ -126,10 +119,7 @@ impl Draw {
         names.retain(|&name| Some(name) != spared);
         let name = self.perhaps_one_of(45, &names)?;
         self.check_before_history_ends(name);
-        if !self.remove_table(name) {
-            return None;
-        }
-        Some(name)
+        self.remove_table(name).then_some(name)
     }
 
     pub fn create_table(&mut self) {
@@ -200,16 +190,15 @@ impl Draw {
         };
         let definition = table.definition().clone();
         self.unprotect(name);
-        if !self.apply_perhaps_amid_writes(ALWAYS_PERCENT, name, DeleteTable(name)) {
-            return;
+        if self.apply_perhaps_amid_writes(ALWAYS_PERCENT, name, DeleteTable(name)) {
+            self.apply(Operation::create_table(name, definition));
         }
-        self.apply(Operation::create_table(name, definition));
     }
 
     /// Call before an operation ends a table's recovery window. For the table in focus, it usually checks restores and exports once more,
     /// because a defect in its history cannot be detected afterwards.
     pub fn check_before_history_ends(&mut self, table: Name) {
-        if self.focus == Some(table) && self.percent_chance(70) {
+        if self.focus == Some(table) && self.rng.chance(70) {
             self.check_past(table, 1);
             self.send_single_writes(table);
         }

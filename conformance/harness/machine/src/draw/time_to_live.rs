@@ -70,27 +70,22 @@ impl Draw {
         let is_off = current.expiry_attribute.is_none();
         if is_off {
             self.toggle_time_to_live(table);
-        } else if self.percent_chance(CHANGE_SETTING_PERCENT) {
+        } else if self.rng.chance(CHANGE_SETTING_PERCENT) {
             // The first toggle turns it off, and a second turns it on for the other attribute.
-            let toggle = Configure(
-                table,
-                Setting::ToggleTimeToLive(self.world.other_expiry_name),
-            );
+            let setting = Setting::ToggleTimeToLive(self.world.other_expiry_name);
             let count = self.rng.one_of(&[1, 2]);
-            self.apply_all(vec![toggle; count]);
+            self.apply_all(vec![Configure(table, setting); count]);
         }
         self.send_batch(table);
-        if self.percent_chance(AWAIT_EXPIRY_PERCENT) {
+        if self.rng.chance(AWAIT_EXPIRY_PERCENT) {
             self.wait_between_instants(WAIT_FOR_ALL_DUE_S);
         }
     }
 
     /// Turns the time to live off if it is on, and otherwise on for the program's usual attribute.
     pub fn toggle_time_to_live(&mut self, table: Name) {
-        self.apply(Configure(
-            table,
-            Setting::ToggleTimeToLive(self.world.expiry_name),
-        ));
+        let setting = Setting::ToggleTimeToLive(self.world.expiry_name);
+        self.apply(Configure(table, setting));
     }
 
     /// The name and the value of an attribute that holds a time to live, or only resembles one. `None` if no time is defined.
@@ -102,7 +97,7 @@ impl Draw {
             (self.world.expiry_name, 3),
         ]);
         match self.perhaps_one_of(LOOKALIKE_PERCENT, &lookalikes()) {
-            Some(lookalike) => Some((name, lookalike.value)),
+            Some((_, lookalike)) => Some((name, lookalike)),
             None => Some((name, Scalar::N.value(&text))),
         }
     }

@@ -54,14 +54,14 @@ impl Draw {
         let prefix = self.prefix_in(folder_number);
         let keys = self.uploaded_keys(&schema);
         let object_count = self.rng.between(1, 3) as usize;
-        let has_invalid_items = self.world.has_rejections && self.percent_chance(30);
+        let has_invalid_items = self.world.has_rejections && self.rng.chance(30);
 
         let mut names = Vec::new();
         for last_part in self.rng.sample(OBJECT_NAMES.to_vec(), object_count) {
             names.push(format!("{prefix}{last_part}"));
         }
         // The whole name of an object is a prefix too (clause IMPORT-024).
-        let imports_one_name = self.percent_chance(10);
+        let imports_one_name = self.rng.chance(10);
         let mut imported_prefix = if imports_one_name {
             names.first()?.clone()
         } else {
@@ -91,7 +91,7 @@ impl Draw {
     /// May upload an empty object that comes first in a listing of the prefix, as the marker of an S3 folder does.
     fn perhaps_upload_empty_object(&mut self, prefix: &str, encoding: &ImportEncoding) {
         let is_plain_json = *encoding == ImportEncoding::uncompressed(ImportFormat::Json);
-        if is_plain_json && self.world.has_rejections && self.percent_chance(60) {
+        if is_plain_json && self.world.has_rejections && self.rng.chance(60) {
             let empty = Object::new(format!("{prefix}0"), encoding, Vec::new());
             self.apply(Operation::Upload(empty));
         }
@@ -100,7 +100,7 @@ impl Draw {
     /// The number of a new folder, or of one that has objects from earlier imports.
     fn choose_folder(&mut self) -> usize {
         let count = self.world.folders.len();
-        if count > 0 && self.percent_chance(30) {
+        if count > 0 && self.rng.chance(30) {
             return self.rng.position_below(count);
         }
         let schema = self.any_schema();
@@ -119,7 +119,7 @@ impl Draw {
         let mut encoding = ImportEncoding::new(format, self.any_compression());
         if format == ImportFormat::Csv {
             encoding.delimiter = self.perhaps_one_of(50, &CSV_DELIMITERS);
-            if self.percent_chance(30) {
+            if self.rng.chance(30) {
                 let columns = schema.iter().map(|key| key.name).chain(["a", "b", "g"]);
                 encoding.header_list = Some(self.rng.shuffled(columns.collect()));
             }
@@ -135,7 +135,7 @@ impl Draw {
             let number = self.rng.between(100, 100_000);
             keys.push(numbered_key(schema, number, per_partition));
         }
-        if self.percent_chance(35) {
+        if self.rng.chance(35) {
             keys.extend(self.rng.sample(keys.clone(), DUPLICATE_KEY_COUNT));
         }
         self.rng.shuffled(keys)
@@ -154,7 +154,7 @@ impl Draw {
             .iter()
             .map(|key| self.uploaded_item(key, format))
             .collect();
-        if may_be_invalid && self.percent_chance(60) {
+        if may_be_invalid && self.rng.chance(60) {
             let invalid = with_attributes(&Item::new(), [("a", Scalar::S.value("no key"))]);
             items.insert(items.len() / 2, invalid);
         }
@@ -165,10 +165,10 @@ impl Draw {
         };
         let mut object = Object::new(name, encoding, items);
         object.layout = FileLayout {
-            reverses_columns: self.percent_chance(50),
-            ends_rows_with_crlf: self.percent_chance(30),
-            omits_last_line_feed: self.percent_chance(15),
-            escapes_all: self.percent_chance(30),
+            reverses_columns: self.rng.chance(50),
+            ends_rows_with_crlf: self.rng.chance(30),
+            omits_last_line_feed: self.rng.chance(15),
+            escapes_all: self.rng.chance(30),
             is_flushed: self.percent_chance_if(feature_of_parts, 30),
         };
         object
@@ -188,15 +188,6 @@ impl Draw {
             item.entry(name).or_insert(text);
         }
         item
-    }
-
-    pub fn upload_in_one_object(
-        &mut self,
-        encoding: ImportEncoding,
-        items: &[Item],
-    ) -> Option<ImportFiles> {
-        let per_object = usize::MAX;
-        self.upload_items(encoding, items, per_object)
     }
 
     /// Uploads the items, `per_object` in each object, into a folder that is named after their format. `None` if the program has no imports.

@@ -51,7 +51,7 @@ const NESTED_FORMS: [(ValueForm, u64); 3] = [
 impl Draw {
     /// True with a probability of `percent` if the program has hard values, and otherwise never.
     pub fn percent_chance_if_hard(&mut self, percent: u32) -> bool {
-        self.percent_chance(percent) && self.world.has_hard_values
+        self.rng.chance(percent) && self.world.has_hard_values
     }
 
     pub fn any_attribute_name(&mut self) -> &'static str {
@@ -68,7 +68,7 @@ impl Draw {
         let listed = self.rng.one_of(pairs(kind).as_flattened());
         if !self.percent_chance_if_hard(80) {
             kind.plain(self.rng.below(10))
-        } else if self.percent_chance(35) {
+        } else if self.rng.chance(35) {
             kind.value(&random_text(&mut self.rng, kind))
         } else {
             kind.value(listed)
@@ -77,7 +77,7 @@ impl Draw {
 
     /// A value for the key of an index, which other items are likely to share.
     pub fn any_index_value(&mut self, key: Attribute) -> Value {
-        if self.percent_chance(25) {
+        if self.rng.chance(25) {
             return self.any_scalar(key.kind);
         }
         // The group key has few values, so that partitions of an index hold several items. The other key has more, to sort them by.
@@ -111,7 +111,7 @@ impl Draw {
             forms.extend(NESTED_FORMS);
         }
         match self.weighted_choice(&forms) {
-            ValueForm::Bool => json!({ "BOOL": self.percent_chance(50) }),
+            ValueForm::Bool => json!({ "BOOL": self.rng.chance(50) }),
             ValueForm::EmptyOrNull if may_be_empty => kind.value(""),
             ValueForm::EmptyOrNull => json!({ "NULL": true }),
             // A set cannot be empty.

@@ -71,7 +71,7 @@ impl Draw {
         if !self.send_write(table, Route::Transaction { has_token }, count_max) {
             return;
         }
-        if has_token && self.percent_chance(50) {
+        if has_token && self.rng.chance(50) {
             let token = self.latest_token();
             self.send_batch(table);
             self.apply(Operation::Repeat(token));
@@ -80,10 +80,9 @@ impl Draw {
 
     /// An [invalid write](Self::send_invalid_write), in those programs that have rejections.
     pub fn send_invalid_write_if_allowed(&mut self, table: Name) {
-        if !self.world.has_rejections {
-            return;
+        if self.world.has_rejections {
+            self.send_invalid_write(table);
         }
-        self.send_invalid_write(table);
     }
 
     /// Sends a request whose last change is invalid. A faulty service may already have logged the earlier changes when it rejects the
@@ -124,7 +123,7 @@ impl Draw {
         let index_key = attributes.find(|attribute| !key.contains_key(attribute.name));
         let allows_updates = route != Route::Batch;
         if let Some(index_key) = index_key
-            && (!allows_updates || self.percent_chance(50))
+            && (!allows_updates || self.rng.chance(50))
         {
             let wrong_type = (index_key.name, json!({ "BOOL": true }));
             return Some(ItemAction::Put(with_attributes(&key, [wrong_type])));
@@ -149,11 +148,8 @@ impl Draw {
         ];
         let update = ItemAction::update(key.clone(), edits);
         if self.percent_chance_if(Feature::LegacyUpdates, 50) {
-            self.apply(Operation::Write(ItemWrite::new(
-                Route::Legacy,
-                table,
-                [update],
-            )));
+            let write = ItemWrite::new(Route::Legacy, table, [update]);
+            self.apply(Operation::Write(write));
         } else {
             self.send_statement(table, key, update);
         }
@@ -269,12 +265,12 @@ impl Draw {
         table: Name,
         operation: Operation,
     ) -> bool {
-        if !self.percent_chance(percent) {
+        if !self.rng.chance(percent) {
             return self.try_apply(operation);
         }
         let writers = Writers {
             writes: self.concurrent_writes(table),
-            at_once: self.percent_chance(40),
+            at_once: self.rng.chance(40),
         };
         let operation = Box::new(operation);
         self.try_apply(Operation::Overlap { operation, writers })
@@ -283,7 +279,7 @@ impl Draw {
     /// A few single writes: either deletions of existing items, or any mixture.
     fn concurrent_writes(&mut self, table: Name) -> Vec<ItemWrite> {
         let count = self.rng.one_of(&[4, 7]);
-        let only_deletes = self.percent_chance(40);
+        let only_deletes = self.rng.chance(40);
         let mut writes = Vec::new();
         if only_deletes {
             for key in self.rng.sample(self.filled_keys(table), count) {

@@ -121,24 +121,16 @@ const DEFAULT_TEXTS: [(&str, &str); 10] = [
 /// Whether a value of the field at `path` asks for what a service does anyway, so that ignoring the field would go unnoticed.
 pub(super) fn is_default(path: &str, value: &Value) -> bool {
     match value {
-        Value::Bool(flag) => *flag == default_of_flag(path),
+        // Only this flag defaults to `true`.
+        Value::Bool(flag) => *flag == path.ends_with("/ScanIndexForward"),
         // No other number counts as a default.
         Value::Number(_) => path.ends_with("/RecoveryPeriodInDays") && *value == RETENTION_DAYS,
         Value::String(text) => DEFAULT_TEXTS
             .iter()
             .any(|(end, default)| path.ends_with(end) && text == default),
-        _ => turns_setting_off(value),
+        // A structure that turns its setting off, such as the SSESpecification `{"Enabled": false}`.
+        _ => value.at("Enabled") == false || value.at("StreamEnabled") == false,
     }
-}
-
-/// The value that the boolean field at `path` stands for if a request leaves it out. Only one field defaults to `true`.
-fn default_of_flag(path: &str) -> bool {
-    path.ends_with("/ScanIndexForward")
-}
-
-/// Whether a value is a structure that turns its setting off, such as the SSESpecification `{"Enabled": false}`.
-fn turns_setting_off(value: &Value) -> bool {
-    value.at("Enabled") == false || value.at("StreamEnabled") == false
 }
 
 pub(crate) fn is_never_sent(path: &str) -> bool {

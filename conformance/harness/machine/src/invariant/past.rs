@@ -1,9 +1,6 @@
 //! The part of the invariant that is about the past of a table: restores to a point in time, and full and incremental exports.
 //!
-//! `invariant` calls it for each table.
-//!
-//! - An *instant* is a time that the program saves, in order to restore or export it later.
-//! - The *period* of an incremental export is the time between two instants.
+//! An *instant* is a time that the program has saved. The *period* of an incremental export lies between two of them.
 
 use lookback_cases::case::ExportStep;
 use lookback_cases::program::Action;

@@ -37,6 +37,7 @@ const FIRST_TOKEN: Number = 1;
 /// The operations of a feature's probe. If the service `has_backups`, the probe of a setting takes one first.
 pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
     let full_export = Export::plain(TABLE, ExportScope::Present);
+    let usual = RequestOptions::default();
     let configured = |setting| change_of_setting(setting, has_backups);
     match feature {
         Feature::Backups => recovery_after_deletion(Path::Backup),
@@ -45,14 +46,10 @@ pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
         Feature::IncrementalExports => recovery_after_deletion(Path::Incremental),
         Feature::SystemBackups => on_recoverable_items(Path::SystemBackup, [check_present()]),
 
-        Feature::Imports => import_of(ImportFormat::Json, None, RequestOptions::default()),
-        Feature::IonImports => import_of(ImportFormat::Ion, None, RequestOptions::default()),
-        Feature::CsvImports => import_of(ImportFormat::Csv, None, RequestOptions::default()),
-        Feature::ZstdImports => import_of(
-            ImportFormat::Json,
-            Some(Compress::Zstd),
-            RequestOptions::default(),
-        ),
+        Feature::Imports => import_of(ImportFormat::Json, None, usual),
+        Feature::IonImports => import_of(ImportFormat::Ion, None, usual),
+        Feature::CsvImports => import_of(ImportFormat::Csv, None, usual),
+        Feature::ZstdImports => import_of(ImportFormat::Json, Some(Compress::Zstd), usual),
         Feature::ImportOptions => import_of(ImportFormat::Json, None, RequestOptions::FULLEST),
         Feature::GzipMembers => import_in_parts(Compress::Gzip),
         Feature::ZstdFrames => import_in_parts(Compress::Zstd),
@@ -174,18 +171,14 @@ fn import_of(
     compression: Option<Compress>,
     options: RequestOptions,
 ) -> Vec<Operation> {
-    import(
-        object(&ImportEncoding::new(format, compression), two_items()),
-        options,
-    )
+    let encoding = ImportEncoding::new(format, compression);
+    import(object(&encoding, two_items()), options)
 }
 
 /// Imports an object in which each of the two items is compressed by itself.
 fn import_in_parts(compression: Compress) -> Vec<Operation> {
-    let mut object = object(
-        &ImportEncoding::new(ImportFormat::Json, Some(compression)),
-        two_items(),
-    );
+    let encoding = ImportEncoding::new(ImportFormat::Json, Some(compression));
+    let mut object = object(&encoding, two_items());
     object.layout.is_flushed = true;
     import(object, RequestOptions::default())
 }

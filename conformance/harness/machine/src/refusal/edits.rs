@@ -54,8 +54,14 @@ pub(super) fn obstruct(input: Value, planned: PlannedRefusal, state: &State) -> 
         Obstacle::Future => replace_time(input, seconds_after(NOW, DAY_S)),
         Obstacle::ShortPeriod => shorten_export_period(input),
         Obstacle::LongPeriod => lengthen_export_period(input, table, state),
-        Obstacle::LongRecoveryPeriod => exceed_recovery_period(input),
-        Obstacle::PeriodWithoutRecovery => add_period_to_disabled_recovery(input),
+        // A day more than the longest recovery period.
+        Obstacle::LongRecoveryPeriod if enables_recovery(&input) => {
+            set_recovery_period(input, RETENTION_DAYS + 1)
+        }
+        Obstacle::PeriodWithoutRecovery if !enables_recovery(&input) => {
+            set_recovery_period(input, VALID_RECOVERY_DAYS)
+        }
+        Obstacle::LongRecoveryPeriod | Obstacle::PeriodWithoutRecovery => None,
         Obstacle::SameTimeToLive => request_present_time_to_live(input),
         Obstacle::OtherTimeToLive => name_other_expiry_attribute(input, table, state),
         Obstacle::SecondStream => enable_second_stream(input, table, state),
@@ -161,22 +167,6 @@ fn lengthen_export_period(input: Value, table: Name, state: &State) -> Option<Va
     let start = variable("instant", first);
     let input = replace(input, PERIOD_END, seconds_after(&start, LONG_PERIOD_S))?;
     replace(input, PERIOD_START, start)
-}
-
-/// Makes a request that turns point-in-time recovery on ask for a day more than the longest recovery period.
-fn exceed_recovery_period(input: Value) -> Option<Value> {
-    if !enables_recovery(&input) {
-        return None;
-    }
-    set_recovery_period(input, RETENTION_DAYS + 1)
-}
-
-/// Gives a recovery period to a request that turns point-in-time recovery off.
-fn add_period_to_disabled_recovery(input: Value) -> Option<Value> {
-    if enables_recovery(&input) {
-        return None;
-    }
-    set_recovery_period(input, VALID_RECOVERY_DAYS)
 }
 
 fn enables_recovery(input: &Value) -> bool {

@@ -95,10 +95,7 @@ impl State {
             // A service that accepts a time after its latest restorable one may restore any earlier time (PITR-RESTORE-004).
             let since_s = self.window(name).known("a recovery window").since_s;
             // It still cannot go back beyond the start of the window, or beyond a time that is known to be restorable.
-            let oldest_s = match self.restorable_s {
-                Some(restorable_s) => restorable_s.max(since_s),
-                None => since_s,
-            };
+            let oldest_s = self.restorable_s.unwrap_or(since_s).max(since_s);
             snapshot.interval.from_s = ReadInterval::around(oldest_s, INSTANT_S).from_s;
         }
         snapshot

@@ -124,14 +124,7 @@ fn appends_to_missing_list(
     edits: &BTreeMap<&str, AttributeEdit>,
     candidates: &[Option<Rc<Item>>],
 ) -> bool {
-    for (&name, edit) in edits {
-        let may_exist = candidates
-            .iter()
-            .flatten()
-            .any(|item| item.contains_key(name));
-        if matches!(edit, AttributeEdit::Append(_)) && !may_exist {
-            return true;
-        }
-    }
-    false
+    let may_exist = |name: &str| candidates.iter().flatten().any(|it| it.contains_key(name));
+    let mut edits = edits.iter();
+    edits.any(|(name, edit)| matches!(edit, AttributeEdit::Append(_)) && !may_exist(name))
 }

@@ -1,5 +1,4 @@
-//! Programs reach every [`Goal`], which is something that a run should try at least once. They prefer the *open* goals, which no earlier
-//! program has reached. A run draws one program in each *turn*.
+//! Programs reach every [`Goal`], and prefer the *open* ones, which no earlier program has reached. A run draws one program in each *turn*.
 
 use std::collections::BTreeSet;
 

@@ -57,8 +57,7 @@ fn without_attribute(name: String) -> Edit {
     })
 }
 
-/// Renames the keys of the first table to `pk` and `sk`, and the other attributes to `a`, `b` and so on. A case that was written by hand, a
-/// [handwritten case](Sequence::is_handwritten), keeps the names that its author chose.
+/// Renames the keys of the first table to `pk` and `sk`, and the other attributes to `a`, `b` and so on, unless the case is handwritten.
 pub fn short_names(sequence: &Sequence) -> Vec<Edit> {
     if sequence.is_handwritten {
         return Vec::new();

@@ -1,7 +1,4 @@
 //! Shrinking passes that remove steps, or single writes within a step. Used by `edit::PASSES` and `guesses`.
-//!
-//! A *pass* proposes edits, and the shrinker keeps those after which the case still fails. None of these passes removes the failing last
-//! step, the [check](Sequence::check). The steps before the final check are the *setup*.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,5 @@
 //! Shrinking passes that shorten DynamoDB expressions and their placeholders. Used by `edit::PASSES` and other passes.
 //!
-//! A *pass* takes the steps of a failing case (a [`Sequence`]) and proposes [`Edit`]s. The shrinker keeps an edit only if the result is
-//! still valid and still fails, so a pass may propose a malformed expression.
-//!
 //! These passes edit the text without parsing it, to preserve any spacing or spelling that triggers the failure.
 
 use serde_json::{Value, json};

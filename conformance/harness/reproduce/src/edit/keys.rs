@@ -23,14 +23,8 @@ struct NewKey {
     old_names: Vec<String>,
     /// The attribute that is the new key. It is one of `old_names`.
     name: String,
-    values: NewValues,
-}
-
-/// What becomes of the values of the attribute that stays.
-enum NewValues {
-    Unchanged,
-    /// These old keys become the strings `a`, `b` and so on, in this order.
-    LettersFor(Vec<KeyValues>),
+    /// The old keys that become the strings `a`, `b` and so on, in this order. `None` if the attribute keeps its values.
+    lettered_keys: Option<Vec<KeyValues>>,
 }
 
 /// The edits for each table. The first gives it a single string key with the values `a`, `b` and so on. If its key has two attributes,
@@ -43,11 +37,7 @@ pub fn simpler_keys(sequence: &Sequence) -> Vec<Edit> {
         let mut attributes = definition.list("AttributeDefinitions").iter();
         let is_single_string = names.len() == 1 && attributes.all(|it| it.is("AttributeType", "S"));
         if !is_single_string && let Some(keys) = few_distinct_keys(&names, &items) {
-            edits.push(with_one_key(
-                &names,
-                names.first(),
-                NewValues::LettersFor(keys),
-            ));
+            edits.push(with_one_key(&names, names.first(), Some(keys)));
         }
         if names.len() != 2 {
             continue;
@@ -56,7 +46,7 @@ pub fn simpler_keys(sequence: &Sequence) -> Vec<Edit> {
         for name in &names {
             let count_with_name_alone = count_of_distinct_keys(std::slice::from_ref(name), &items);
             if count_with_name_alone == key_count {
-                edits.push(with_one_key(&names, Some(name), NewValues::Unchanged));
+                edits.push(with_one_key(&names, Some(name), None));
             }
         }
     }
@@ -89,14 +79,18 @@ fn count_of_distinct_keys(names: &[String], items: &[Item]) -> usize {
 
 /// The edit that reduces the key with the attributes `names` to the attribute `kept`, in every item and in every table with that key.
 /// `kept` is `None` if the definition has no key schema at all, and the edit then changes nothing.
-fn with_one_key(names: &[String], kept: Option<&String>, values: NewValues) -> Edit {
+fn with_one_key(
+    names: &[String],
+    kept: Option<&String>,
+    lettered_keys: Option<Vec<KeyValues>>,
+) -> Edit {
     let Some(name) = kept.cloned() else {
         return edit(|_| {});
     };
     let new_key = NewKey {
         old_names: names.to_vec(),
         name,
-        values,
+        lettered_keys,
     };
     edit(move |sequence| {
         visit_items(sequence, &mut |item| new_key.change_item(item));
@@ -119,9 +113,7 @@ impl NewKey {
 
     /// The new value of an item's key. `None` if it keeps its value.
     fn letter_for(&self, item: &Item) -> Option<&'static str> {
-        let NewValues::LettersFor(old_keys) = &self.values else {
-            return None;
-        };
+        let old_keys = self.lettered_keys.as_ref()?;
         let old_key = key_of(&self.old_names, item)?;
         let index = old_keys.iter().position(|key| *key == old_key)?;
         LETTERS.get(index).copied()
@@ -132,7 +124,7 @@ impl NewKey {
         let schema = json!([{ "AttributeName": self.name, "KeyType": "HASH" }]);
         definition.set("KeySchema", schema);
         prune_definitions(definition);
-        if matches!(self.values, NewValues::Unchanged) {
+        if self.lettered_keys.is_none() {
             return;
         }
         visit_objects_in(definition, &["AttributeDefinitions"], &mut |attribute| {

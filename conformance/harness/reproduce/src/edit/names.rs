@@ -15,40 +15,17 @@ use crate::pytest::snake_case;
 use crate::sequence::Sequence;
 use crate::step::{self, Action, Step, TABLE_PREFIX};
 
-/// If a sequence has more different values than this in one [`Label`] field, they are not renamed, because their original names may help
+/// If a sequence has more different values than this in one of the [`LABELS`], they are not renamed, because their original names may help
 /// the reader to tell them apart.
 const RENAMED_LABELS_MAX: usize = 2;
 
-/// A field of a request whose value is a freely chosen name, such as that of a backup. Its values are renamed to `role`.
-struct Label {
-    pointer: &'static str,
-    role: &'static str,
-}
-
-const LABELS: [Label; 4] = [
-    Label {
-        pointer: "/BackupName",
-        role: "${case}-backup",
-    },
-    Label {
-        pointer: "/ClientToken",
-        role: "${case}-token",
-    },
-    Label {
-        pointer: "/ClientRequestToken",
-        role: "${case}-token",
-    },
-    Label {
-        pointer: "/S3Prefix",
-        role: "exports",
-    },
+/// The fields of a request whose values are freely chosen names, each with the role after which those are named.
+const LABELS: [(&str, &str); 4] = [
+    ("/BackupName", "${case}-backup"),
+    ("/ClientToken", "${case}-token"),
+    ("/ClientRequestToken", "${case}-token"),
+    ("/S3Prefix", "exports"),
 ];
-
-/// A name in the sequence, and what it should be called.
-struct NameWithRole {
-    name: String,
-    role: String,
-}
 
 /// The new name for each old one.
 type NewNames = BTreeMap<String, String>;
@@ -65,11 +42,11 @@ pub fn named_by_role(_: &Sequence) -> Vec<Edit> {
     ]
 }
 
-/// Maps each name to its first role. Further names with the same role are numbered: `table`, `table2`.
-fn numbered(roles: impl IntoIterator<Item = NameWithRole>) -> NewNames {
+/// Takes pairs of a name and a role, and maps each name to its first role. Further names with the same role are numbered: `table`, `table2`.
+fn numbered(roles: impl IntoIterator<Item = (String, String)>) -> NewNames {
     let mut new_names = NewNames::new();
     let mut counts = BTreeMap::<String, u32>::new();
-    for NameWithRole { name, role } in roles {
+    for (name, role) in roles {
         if new_names.contains_key(&name) {
             continue;
         }
@@ -111,10 +88,7 @@ fn rename_tables(sequence: &mut Sequence) {
         // `created_table` is `None` for a restore that is expected to fail, but its target table needs a name too.
         let target = step.input().text("TargetTableName");
         if let Some(table) = step.created_table().or(target) {
-            roles.push(NameWithRole {
-                name: table.to_owned(),
-                role: format!("{TABLE_PREFIX}{role}"),
-            });
+            roles.push((table.to_owned(), format!("{TABLE_PREFIX}{role}")));
         }
     }
     let new_names = numbered(roles);
@@ -125,12 +99,9 @@ fn rename_tables(sequence: &mut Sequence) {
 
 /// Renames backups, tokens and S3 prefixes, unless a case has more than [`RENAMED_LABELS_MAX`] of one kind.
 fn rename_labels(sequence: &mut Sequence) {
-    for Label { pointer, role } in LABELS {
+    for (pointer, role) in LABELS {
         let labels = sequence.iter().filter_map(|it| it.input().text(pointer));
-        let new_names = numbered(labels.map(|label| NameWithRole {
-            name: label.to_owned(),
-            role: role.to_owned(),
-        }));
+        let new_names = numbered(labels.map(|label| (label.to_owned(), role.to_owned())));
         if new_names.len() > RENAMED_LABELS_MAX {
             continue;
         }
@@ -174,7 +145,7 @@ fn rename_index(sequence: &mut Sequence) {
 }
 
 /// Each variable that a step defines, with its role. A variable that has no better name keeps its own as its role.
-fn roles_of_variables(step: &Step) -> Vec<NameWithRole> {
+fn roles_of_variables(step: &Step) -> Vec<(String, String)> {
     let mut roles = Vec::new();
     // The variables that store a part of the response. One that stores `/BackupDetails/BackupArn` becomes `backup_arn`.
     for (name, pointer) in step.bound() {
@@ -186,10 +157,7 @@ fn roles_of_variables(step: &Step) -> Vec<NameWithRole> {
         } else {
             name.clone()
         };
-        roles.push(NameWithRole {
-            name: name.clone(),
-            role,
-        });
+        roles.push((name.clone(), role));
     }
     // The variables that a `let` step computes.
     for (name, value) in step.computed() {
@@ -199,10 +167,7 @@ fn roles_of_variables(step: &Step) -> Vec<NameWithRole> {
             // Drop the old number, as in `time7`. `numbered` gives the variable a new one, if it needs one.
             name.trim_end_matches(char::is_numeric)
         };
-        roles.push(NameWithRole {
-            name: name.clone(),
-            role: role.to_owned(),
-        });
+        roles.push((name.clone(), role.to_owned()));
     }
     roles
 }

@@ -53,21 +53,10 @@ const OPTIONS: [&str; 37] = [
 ];
 /// The legacy fields that have an entry for each attribute.
 const LEGACY_MAPS: [&str; 4] = ["AttributeUpdates", "Expected", "QueryFilter", "ScanFilter"];
-/// A field that may have the ARN of a table, and the field that takes the table's name instead.
-struct TableField {
-    arn_field: &'static str,
-    name_field: &'static str,
-}
-
-const TABLE_FIELDS: [TableField; 2] = [
-    TableField {
-        arn_field: "TableName",
-        name_field: "TableName",
-    },
-    TableField {
-        arn_field: "SourceTableArn",
-        name_field: "SourceTableName",
-    },
+/// Each field that may have the ARN of a table, and the field that takes the table's name instead.
+const TABLE_FIELDS: [(&str, &str); 2] = [
+    ("TableName", "TableName"),
+    ("SourceTableArn", "SourceTableName"),
 ];
 /// A Query is assumed to need only one page if the sequence has at most this many *entries*: single writes, lines of uploads, and elements
 /// of batches or transactions.
@@ -234,11 +223,7 @@ fn first_page(step: &Step) -> Option<Step> {
 fn with_names_for_arns(sequence: &Sequence, position: usize, step: &Step) -> Option<Step> {
     let mut named = step.clone();
     for pointer in request_pointers(step) {
-        for TableField {
-            arn_field,
-            name_field,
-        } in TABLE_FIELDS
-        {
+        for (arn_field, name_field) in TABLE_FIELDS {
             let arn = step.input().at(&pointer).at(arn_field);
             let Some(variable) = step::variables(arn).pop_first() else {
                 continue;

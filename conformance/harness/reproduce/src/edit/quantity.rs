@@ -41,7 +41,6 @@ enum Preserved {
 pub fn numbered_copies(sequence: &Sequence) -> Vec<Edit> {
     // A step with a group is sent concurrently with others, and is left alone.
     let is_write = |step: &Step| step.writes_items() && step.group().is_none();
-    // The setup is every step but the last, which is the one that fails.
     let runs = sequence.setup().chunk_by(|one, next| {
         is_write(one) && is_write(next) && step::tables(one) == step::tables(next)
     });
@@ -111,12 +110,8 @@ fn copies(sequence: &Sequence, items: &[Value], preserved: Preserved) -> Option<
     } else {
         key_names.first()?
     };
-    let numbers = 0..items.len();
-    Some(
-        numbers
-            .map(|number| numbered_copy(&prototype, counter, number))
-            .collect(),
-    )
+    let copy = |number| numbered_copy(&prototype, counter, number);
+    Some((0..items.len()).map(copy).collect())
 }
 
 /// The key attributes of an item: those of the longest key schema in the sequence that the item fits.

@@ -1,5 +1,4 @@
-//! A shrinking pass that keeps only the steps on which the failing last step, the *final check*, depends. Used by `edit::PASSES`, `calls` and
-//! `guesses`.
+//! A shrinking pass that keeps only the steps on which the final check depends.
 //!
 //! It walks backwards from the final check, and tracks the tables and variables that later steps need. For example, the final check scans a
 //! restored table, and so needs its restore. That needs the backup's ARN, and so the backup, which needs the source table and the writes to

@@ -1,7 +1,6 @@
 //! Shrinking passes that remove indexes and simplify the definitions of tables. They are listed in `edit::PASSES`.
 //!
-//! A pass only proposes [`Edit`]s, and the shrinker keeps those after which the case still fails. The *definition* of a table is the body
-//! of its CreateTable, or the `TableCreationParameters` of its ImportTable. A `position` is the index of a step in the sequence.
+//! The *definition* of a table is the body of its CreateTable, or the `TableCreationParameters` of its ImportTable.
 
 use std::collections::BTreeSet;
 
@@ -17,15 +16,9 @@ const INDEX_LISTS: [&str; 2] = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes
 
 /// Removes the definitions of attributes that are in no key of a table or its indexes.
 pub fn prune_definitions(table: &mut Value) {
-    let mut used = BTreeSet::new();
     let indexes = INDEX_LISTS.iter().flat_map(|list| table.list(list));
-    for table_or_index in indexes.chain([&*table]) {
-        used.extend(
-            step::key_names(table_or_index)
-                .into_iter()
-                .map(str::to_owned),
-        );
-    }
+    let key_names = indexes.chain([&*table]).flat_map(step::key_names);
+    let used = BTreeSet::from_iter(key_names.map(str::to_owned));
     if let Some(Value::Array(attributes)) = table.get_mut("AttributeDefinitions") {
         attributes.retain(|attribute| used.iter().any(|name| attribute.is("AttributeName", name)));
     }
@@ -130,10 +123,8 @@ fn without_unused_attributes(position: usize, step: &Step) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (index, attribute) in step.input().list("AttributeDefinitions").iter().enumerate() {
         if !any_string(updates, |name| attribute.is("AttributeName", name)) {
-            edits.push(remove_part(
-                position,
-                &format!("/AttributeDefinitions/{index}"),
-            ));
+            let pointer = format!("/AttributeDefinitions/{index}");
+            edits.push(remove_part(position, &pointer));
         }
     }
     edits

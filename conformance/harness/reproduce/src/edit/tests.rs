@@ -1,6 +1,5 @@
 //! Tests of the shrinking passes. Each builds a sequence from a few steps in the JSON of a case file, applies the edits of one pass, and
-//! compares the resulting steps. The last step is called the *final check*, because in a real case it is the one that fails. No service or
-//! model runs here, so it only stands in for a failing step.
+//! compares the resulting steps. No service or model runs here, so the last step only stands in for a failing one.
 
 use lookback_cases::case::load;
 use serde_json::{Value, json};

@@ -47,14 +47,9 @@ pub fn retry_until_restorable(step: &mut Step) {
 
 /// Retries each restore or export until its time is restorable, so that a later pass can remove the fixed wait for the lag.
 pub fn polling_for_lag(sequence: &Sequence) -> Vec<Edit> {
-    let mut edits = Vec::new();
-    for (position, step) in sequence.select_setup(Step::names_time) {
-        let has_to_succeed = step.wants_only_success() && !step.accepts_any_response();
-        if has_to_succeed {
-            edits.push(edit_step(position, retry_until_restorable));
-        }
-    }
-    edits
+    let requests = sequence.select_setup(|step| step.names_time() && step.has_only_to_succeed());
+    let edits = requests.map(|(position, _)| edit_step(position, retry_until_restorable));
+    edits.collect()
 }
 
 /// Pairs each wait before the failing last step with each of the `LENGTHS_S` that is shorter than it, the shortest first.

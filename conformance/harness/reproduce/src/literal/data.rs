@@ -33,35 +33,9 @@ const YEAR_S: i64 = 365 * 86_400;
 /// The offset of a time to live that is more than five years old, and so never deletes its item (TTL-005).
 const ANCIENT_S: i64 = -6 * YEAR_S;
 
-/// A time to live that generated items may have.
-struct TimeToLive {
-    /// The start of the name of its variable.
-    name: &'static str,
-    /// Its distance in seconds from the time at which the expiring items of its round expire.
-    offset_s: i64,
-}
-
-const TIMES_TO_LIVE: [TimeToLive; 3] = [
-    TimeToLive {
-        name: "expiry",
-        offset_s: 0,
-    },
-    TimeToLive {
-        name: "future",
-        offset_s: YEAR_S,
-    },
-    TimeToLive {
-        name: "ancient",
-        offset_s: ANCIENT_S,
-    },
-];
-
-/// The writes of a round that are sent.
-struct SentWrites {
-    writes: Vec<Write>,
-    /// The positions, among all items of the round, of those that are left out.
-    omitted: BTreeSet<usize>,
-}
+/// The times to live that generated items may have: the start of the name of each one's variable, and its distance in seconds from the time
+/// at which the expiring items of its round expire.
+const TIMES_TO_LIVE: [(&str, i64); 3] = [("expiry", 0), ("future", YEAR_S), ("ancient", ANCIENT_S)];
 
 fn dataset(value: &Value) -> Option<Dataset> {
     Dataset::deserialize(value).ok()
@@ -93,7 +67,7 @@ impl Speller<'_> {
         // `self.times` grows with each round, so each round gets a placeholder and variables of its own.
         let suffix = self.times.len();
         let placeholder_s = EXPIRY_S + suffix as i64;
-        for TimeToLive { name, offset_s } in TIMES_TO_LIVE {
+        for (name, offset_s) in TIMES_TO_LIVE {
             let exact_name = format!("{name}{suffix}");
             let exact = json!({ "$add": [at, offset_s] });
             // The whole seconds are the text before the first dot, which `$first` returns. A dot is appended, in case the time has no
@@ -132,18 +106,15 @@ impl Speller<'_> {
                 .push(describe.binding("table_arn", "/Table/TableArn"));
             table = "${table_arn}";
         }
-        let writes = data.next_writes(activity);
+        let mut writes = data.next_writes(activity);
+        let mut omitted = BTreeSet::new();
         // Items whose time to live has long passed are only put if the case waits long enough for the service to delete expired items. The
         // runner of cases follows the same rule.
-        let SentWrites { writes, omitted } = match activity {
-            Activity::PutExpiring(at_s) if !self.program.waits_for_expiry() => {
-                without_expired(writes, at_s)
-            }
-            _ => SentWrites {
-                writes,
-                omitted: BTreeSet::new(),
-            },
-        };
+        if let Activity::PutExpiring(at_s) = activity
+            && !self.program.waits_for_expiry()
+        {
+            omitted = remove_expired(&mut writes, at_s);
+        }
         let schema = data.schema();
         // A transaction's token has to differ between runs, and between the rounds of one run.
         let token = format!("${{case}}-{}", self.steps.len());
@@ -278,24 +249,21 @@ impl Speller<'_> {
     }
 }
 
-/// Splits the writes into one for each item, and leaves out the items that expire before `at_s`.
-fn without_expired(writes: Vec<Write>, at_s: u64) -> SentWrites {
-    let mut kept = Vec::new();
+/// Splits the writes into one for each item, and removes the items that expire before `at_s`. Returns their positions among all items.
+fn remove_expired(writes: &mut Vec<Write>, at_s: u64) -> BTreeSet<usize> {
+    let effects = std::mem::take(writes).into_iter().flat_map(|it| it.effects);
     let mut omitted = BTreeSet::new();
-    for (position, effect) in writes.into_iter().flat_map(|it| it.effects).enumerate() {
+    for (position, effect) in effects.enumerate() {
         let (_, item) = &effect;
         let expiry = json!(item.as_deref().and_then(|it| it.get("expires_s")));
         let expiry_s = expiry.text("N").and_then(|it| it.parse::<u64>().ok());
         if expiry_s.is_some_and(|it| it < at_s) {
             omitted.insert(position);
         } else {
-            kept.push(Write::single(effect));
+            writes.push(Write::single(effect));
         }
     }
-    SentWrites {
-        writes: kept,
-        omitted,
-    }
+    omitted
 }
 
 /// The step that sends a generated write, and expects its outcome.

@@ -24,24 +24,6 @@ const PAGE_ITEMS: usize = 97;
 /// The most keys of a BatchGetItem (ITEM-017).
 const BATCH_KEYS_MAX: usize = 100;
 
-/// A segment of a parallel Scan.
-struct Segment {
-    number: u32,
-    total: u32,
-}
-
-/// The request for one segment of a parallel Scan, with all its pages.
-fn scan_of_segment(table: &str, segment: &Segment) -> Step {
-    let input = json!({
-        "TableName": table,
-        "ConsistentRead": true,
-        "Segment": segment.number,
-        "TotalSegments": segment.total,
-        "Limit": PAGE_ITEMS,
-    });
-    step::pages(Scan, input)
-}
-
 impl Speller<'_> {
     /// Adds a read, and notes in it how it reads and which index. The runner describes a failed read in the same terms, so the shrinker can
     /// find the step that corresponds to it.
@@ -100,11 +82,8 @@ impl Speller<'_> {
         };
         let input = json!({ "TableName": table, "Key": first_key, "ConsistentRead": true });
         let body = json!({ "Item": { "$item": self.item(first_item) } });
-        self.add_read(
-            ReadBy::GetItem,
-            None,
-            step::call(GetItem, input).expecting(body),
-        );
+        let get_item = step::call(GetItem, input).expecting(body);
+        self.add_read(ReadBy::GetItem, None, get_item);
 
         let input = json!({ "RequestItems": { table: { "Keys": keys, "ConsistentRead": true } } });
         let body = json!({ "Responses": { table: { "$unordered": self.patterns(items) } } });
@@ -117,23 +96,20 @@ impl Speller<'_> {
     /// Adds a Scan with one segment, and a Scan of the second of two segments. The first has to return all items. The second only has to
     /// succeed, because the assignment of items to segments is unspecified.
     fn add_parallel_scans(&mut self, table: &str, items: &[&Item]) {
+        let last_segment_of = |segment_count: u32| {
+            let input = json!({
+                "TableName": table,
+                "ConsistentRead": true,
+                "Segment": segment_count - 1,
+                "TotalSegments": segment_count,
+                "Limit": PAGE_ITEMS,
+            });
+            step::pages(Scan, input)
+        };
         let all_items = json!({ "$unordered": self.patterns(items.iter().copied()) });
-        let whole = scan_of_segment(
-            table,
-            &Segment {
-                number: 0,
-                total: 1,
-            },
-        );
-        self.add_read(ReadBy::ParallelScan, None, whole.expecting(all_items));
-        let second_half = scan_of_segment(
-            table,
-            &Segment {
-                number: 1,
-                total: 2,
-            },
-        );
-        self.add_read(ReadBy::ParallelScan, None, second_half);
+        let whole = last_segment_of(1).expecting(all_items);
+        self.add_read(ReadBy::ParallelScan, None, whole);
+        self.add_read(ReadBy::ParallelScan, None, last_segment_of(2));
     }
 
     /// Scans and queries an index. A local one is also asked for whole items.
@@ -186,12 +162,10 @@ impl Speller<'_> {
             return;
         };
         let middle_item = self.item(middle);
+        let values = json!({ ":h": middle_item.get(hash) });
         query.set("KeyConditionExpression", "#h = :h");
         query.set("ExpressionAttributeNames", json!({ "#h": hash }));
-        query.set(
-            "ExpressionAttributeValues",
-            json!({ ":h": middle_item.get(hash) }),
-        );
+        query.set("ExpressionAttributeValues", values);
         self.add_query(&query, index, &partition);
 
         let Some(range) = range else {
@@ -199,15 +173,11 @@ impl Speller<'_> {
         };
         partition.retain(|item| sort_key(item) <= sort_key(middle));
         partition.reverse();
+        let names = json!({ "#h": hash, "#r": range });
+        let values = json!({ ":h": middle_item.get(hash), ":r": middle_item.get(range) });
         query.set("KeyConditionExpression", "#h = :h AND #r <= :r");
-        query.set(
-            "ExpressionAttributeNames",
-            json!({ "#h": hash, "#r": range }),
-        );
-        query.set(
-            "ExpressionAttributeValues",
-            json!({ ":h": middle_item.get(hash), ":r": middle_item.get(range) }),
-        );
+        query.set("ExpressionAttributeNames", names);
+        query.set("ExpressionAttributeValues", values);
         query.set("ScanIndexForward", false);
         // This limit gives two pages, unless there are very few items.
         query.set("Limit", partition.len() / 2 + 1);

@@ -20,10 +20,7 @@ use crate::step::{self, Action, Step};
 pub use lookback_cases::finding::FROM_MODEL;
 
 /// A string with variables, such as `${case}-t`, and the value that it has had on the model.
-pub struct Expansion<'t> {
-    pub template: &'t str,
-    pub value: &'t Value,
-}
+pub type Expansion<'t> = (&'t String, &'t Value);
 
 /// The JSON pointer to the whole of a value.
 const WHOLE: &str = "";
@@ -141,8 +138,8 @@ fn sorted(mut items: Vec<Value>) -> Vec<Value> {
 /// A value from the model, as a case has to spell it. Whatever equals the value of one of the `expansions`, such as a table's real name, is
 /// turned back into its template. Any other string is escaped, so that a `${` in it is not read as a variable.
 fn templated(value: &Value, expansions: &[Expansion<'_>]) -> Value {
-    if let Some(expansion) = expansions.iter().find(|it| it.value == value) {
-        return expansion.template.into();
+    if let Some((template, _)) = expansions.iter().find(|(_, expanded)| *expanded == value) {
+        return template.as_str().into();
     }
     match value {
         Value::String(text) => escaped(text).into(),
@@ -185,10 +182,7 @@ fn item_patterns(found: &Value) -> Option<Vec<Value>> {
 }
 
 fn unless_null(found: &Value) -> Option<Value> {
-    match found {
-        Value::Null => None,
-        _ => Some(found.clone()),
-    }
+    (!found.is_null()).then(|| found.clone())
 }
 
 /// Replaces the items, the counts and each [`FROM_MODEL`] in a pattern by what was found. `None` if that no longer fits the pattern.
@@ -236,41 +230,21 @@ fn refill_operator(name: &str, argument: &mut Value, found: &Value, order: Order
     Some(())
 }
 
-/// What the elements of a list in a pattern stand for.
-enum Elements {
-    /// Each is a pattern `{"$item": ...}`. An empty list counts as this kind.
-    Items,
-    /// Each is a literal object, which is taken to be a sort key. The final check of an index Query lists those to assert the order,
-    /// because its whole items may come in any order where their sort keys are equal.
-    SortKeys,
-    Other,
-}
-
-impl Elements {
-    fn of(list: &[Value]) -> Self {
-        let is_literal_object = |it: &Value| it.is_object() && !is_more_than_literal(it);
-        if are_item_patterns(list) {
-            Self::Items
-        } else if list.iter().all(is_literal_object) {
-            Self::SortKeys
-        } else {
-            Self::Other
-        }
-    }
-}
-
 /// Like [`refill`], for a list. A list of whole items, or of their sort keys, is replaced, and may change its length. Any other is
 /// refilled element by element.
 fn refill_list(list: &mut Vec<Value>, found: &Value, order: Order) -> Option<()> {
-    let replacement = match Elements::of(list) {
-        Elements::Items => item_patterns(found)?,
-        Elements::SortKeys => sort_keys(found, list.first()?)?,
-        Elements::Other => {
-            for (pattern, element) in list.iter_mut().zip(found.list(WHOLE)) {
-                refill(pattern, element, order)?;
-            }
-            return Some(());
+    let is_literal_object = |it: &Value| it.is_object() && !is_more_than_literal(it);
+    let replacement = if are_item_patterns(list) {
+        item_patterns(found)?
+    } else if list.iter().all(is_literal_object) {
+        // These are sort keys. The final check of an index Query lists them to assert the order, because its whole items may come in any
+        // order where their sort keys are equal.
+        sort_keys(found, list.first()?)?
+    } else {
+        for (pattern, element) in list.iter_mut().zip(found.list(WHOLE)) {
+            refill(pattern, element, order)?;
         }
+        return Some(());
     };
     // If the order is unspecified, a longer list would assert an order that the original check did not.
     if order == Order::Unspecified && replacement.len() > list.len() {

@@ -14,7 +14,7 @@ use lookback_cases::program::build;
 use lookback_protocol::wire::Operation::GetItem;
 use serde_json::{Value, json};
 
-use super::expected::{self, Expansion, FROM_MODEL};
+use super::expected::{self, FROM_MODEL};
 use super::{Completed, OracleError, Rejections};
 use crate::json::{Json, Strings, template};
 use crate::sequence::Sequence;
@@ -113,10 +113,7 @@ pub fn with_recorded_results(
         )));
     };
     let found = variables.get(FOUND).unwrap_or(&Value::Null);
-    let mut expansions = Vec::new();
-    for (template, value) in templates.iter().zip(values) {
-        expansions.push(Expansion { template, value });
-    }
+    let expansions = Vec::from_iter(templates.iter().zip(values));
     let still_fits = expected::update(check, found, &expansions)?;
     if !still_fits {
         return Ok(None);

@@ -1,4 +1,4 @@
-//! Writes the Python statements of a `call` step (one request) or a `pages` step (all pages of a read), for `Writer::write_step`.
+//! Writes the Python statements of a `call` step (one request) or a `pages` step (all pages of a read), for `TestWriter::write_step`.
 //!
 //! A request becomes a plain call of boto3 if boto3 can send it unchanged, and shows as much of the response as the case needs. Otherwise
 //! the module `wire` writes it as raw HTTP.
@@ -261,7 +261,7 @@ impl TestWriter<'_> {
         expectation: &Expectation,
         encoding: PythonEncoding,
     ) {
-        // `Absence` says whether a condition may raise an exception if a field of the result is missing.
+        // `IfAbsent` says whether a condition may raise an exception if a field of the result is missing.
         let subject = ResponsePart::named(name, IfAbsent::in_step(step));
         let conditions = self.names.python(encoding).of_body(&subject, expectation);
         let binding_count = self.used_bindings(step).len();

@@ -1,4 +1,4 @@
-//! Translates the expectations of a case into lists of Python conditions, all of which must hold. The `Writer` asserts them.
+//! Translates the expectations of a case into lists of Python conditions, all of which must hold. The `TestWriter` asserts them.
 //!
 //! For example, `{"body": {"Count": 2}, "absent": ["/Items"]}` gives `response.get("Count") == 2` and `"Items" not in response`.
 //!

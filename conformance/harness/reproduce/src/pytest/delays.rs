@@ -1,4 +1,4 @@
-//! Decides which transient errors a generated pytest file retries. The `Writer`, which generates that file, calls `register_retries` before
+//! Decides which transient errors a generated pytest file retries. The `TestWriter`, which generates that file, calls `register_retries` before
 //! it writes the request of a step.
 //!
 //! Normally the test's client retries such an error for every request. For example, CreateBackup may get
@@ -101,49 +101,28 @@ impl TestWriter<'_> {
             }
         }
         // If both kinds of delay need a loop, the step's own time limit wins.
-        self.loop_for_declared_s(step, &declared)
-            .or_else(|| self.loop_for_usual_s(step, &usual))
-    }
-
-    /// The timeout of the loop that gets `step` past its declared delays. `None` if the client retries all of them for long enough.
-    fn loop_for_declared_s(&self, step: &Step, errors: &[&str]) -> Option<f64> {
         let limit_s = declared_limit_s(step);
-        let client_gives_up_early = limit_s > CLIENT_RETRY_S;
-        let needs_loop = |error: &str| client_gives_up_early || !self.may_client_retry(step, error);
-        errors.iter().copied().any(needs_loop).then_some(limit_s)
-    }
-
-    /// The timeout of the loop that gets `step` past its usual delays. Such an error is a defect only if it persists. So if `step` has
-    /// failed with one of them, it polls, and fails once the loop times out. Any other step gets no loop.
-    fn loop_for_usual_s(&self, step: &Step, errors: &[&str]) -> Option<f64> {
+        let needs_loop =
+            |error: &&str| limit_s > CLIENT_RETRY_S || !self.may_client_retry(step, error);
+        if declared.iter().any(needs_loop) {
+            return Some(limit_s);
+        }
+        // A usual delay is a defect only if it persists. So a step that has failed with one polls, and fails once the loop times out.
         let has_failed_with_delay =
-            step.marks.is_check && errors.iter().any(|error| self.is_under_test(error));
+            step.marks.is_check && usual.iter().any(|it| self.is_under_test(it));
         has_failed_with_delay.then_some(RUNNER_RETRY_S)
     }
 
     /// The errors of [`DELAYS`] that `step` may get because of the other calls of the sequence.
     fn usual_delays(&self, step: &Step) -> Vec<&'static str> {
-        let mut errors = Vec::new();
-        for delay in &DELAYS {
-            if !step.calls_any(delay.operations) {
-                continue;
-            }
-            if delay
-                .started_by
-                .iter()
-                .any(|operation| self.does_other_step_call(step, *operation))
-            {
-                errors.push(delay.error);
-            }
-        }
-        errors
-    }
-
-    /// Whether the sequence has a call of `operation` besides `step`.
-    fn does_other_step_call(&self, step: &Step, operation: Operation) -> bool {
-        let call_count = self.sequence.select(|it| it.calls(operation)).count();
-        let own_count = usize::from(step.calls(operation));
-        call_count > own_count
+        let is_started = |&operation: &Operation| {
+            let call_count = self.sequence.select(|it| it.calls(operation)).count();
+            // The step's own call does not count.
+            call_count > usize::from(step.calls(operation))
+        };
+        let applies =
+            |it: &&Delay| step.calls_any(it.operations) && it.started_by.iter().any(is_started);
+        DELAYS.iter().filter(applies).map(|it| it.error).collect()
     }
 
     /// Whether `step` may leave the retries of `error` to the test's client, which then retries it on every request of the test. It must

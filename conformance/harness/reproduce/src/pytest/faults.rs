@@ -1,4 +1,4 @@
-//! Writes the Python statements of a step with an injected fault, such as a lost response or a restart, for `Writer::write_step`.
+//! Writes the Python statements of a step with an injected fault, such as a lost response or a restart, for `TestWriter::write_step`.
 //!
 //! Usually a helper of `faults.py` injects the fault, and the test goes on. But the failure may be the [`Harm`] that the fault itself
 //! has done, such as a lost table or a job that never ends (a *stuck* job). The assertion that shows the harm is then written into the
@@ -120,19 +120,14 @@ impl<'s> TestWriter<'s> {
             self.line("assert \"TableNames\" in ddb.list_tables()");
             return;
         }
+        // The first try of a CreateBackup may have made a backup too, whose ARN the test has never seen. So the test waits for all backups
+        // of the table, and its clean-up finds them by listing.
         if step.calls(CreateBackup) {
-            self.wait_for_all_backups(step);
+            self.select_helpers(HELPERS_FOR_UNSEEN_BACKUPS);
+            let table = self.boto3().value(step.input().at("TableName"));
+            let listing = format!("ddb.list_backups(TableName={table})");
+            self.line(&format!("wait_for_end(lambda: {listing})"));
         }
-    }
-
-    /// The first try of a CreateBackup with a fault may have made a backup too, whose ARN the test has never seen. So the test waits for
-    /// all backups of the table, and its clean-up finds them by listing.
-    fn wait_for_all_backups(&mut self, step: &Step) {
-        self.select_helpers(HELPERS_FOR_UNSEEN_BACKUPS);
-        let table = self.boto3().value(step.input().at("TableName"));
-        self.line(&format!(
-            "wait_for_end(lambda: ddb.list_backups(TableName={table}))"
-        ));
     }
 
     /// Writes a call that is followed by a restart. If the restart has left a job stuck or has lost a table, it is a statement of the

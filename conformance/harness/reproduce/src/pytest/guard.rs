@@ -2,7 +2,7 @@
 //! `lookback check` does.
 //!
 //! Most names start with the test's prefix `${case}`, and are safe. For any other name, [`mark`] adds a [`Guard`] to the step. For
-//! example, a DeleteTable of `missing` gets `Guard::Table("missing")`. The `Writer` turns that into a run-time check that the name
+//! example, a DeleteTable of `missing` gets `Guard::Table("missing")`. The `TestWriter` turns that into a run-time check that the name
 //! does not belong to someone else's resource.
 //!
 //! Names are handled as *templates*: strings in which variables such as `${case}` are not yet replaced.

@@ -17,12 +17,6 @@ const FAULTS_PY: &str = include_str!("faults.py");
 const ONLY_WITH: &str = "# only with: ";
 const QUOTES: &str = "\"\"\"";
 
-/// The text that a test file needs around its test.
-pub struct Used {
-    pub imports: String,
-    pub definitions: String,
-}
-
 /// The identifiers in Python code, excluding attributes, comments and docstrings. Strings are ignored too, except that `{prefix}` in one
 /// counts as a use of `prefix`.
 pub fn identifiers(code: &str) -> BTreeSet<String> {
@@ -138,17 +132,15 @@ fn add_dependencies(names: &mut BTreeSet<String>, definitions: &[String]) {
 }
 
 /// The imports and the definitions that a test needs, directly or through other helpers.
-pub fn used_by(test: &str, body: &TestBody) -> Used {
+pub fn imports_and_definitions(test: &str, body: &TestBody) -> (String, String) {
     let mut names = identifiers(test);
     let words = names.union(&body.words).cloned().collect();
     let mut definitions = Vec::from_iter(definitions().map(|it| specialised(it, &words)));
     add_dependencies(&mut names, &definitions);
     definitions.retain(|definition| names.contains(defined_name(definition)));
     let filled = Vec::from_iter(definitions.iter().map(|it| with_value(it, &body.constants)));
-    Used {
-        imports: imports(&names, &definitions.concat()),
-        definitions: filled.join(PART_SEPARATOR) + "\n",
-    }
+    let imports = imports(&names, &definitions.concat());
+    (imports, filled.join(PART_SEPARATOR) + "\n")
 }
 
 /// Gives a constant of the Python files the value that this test needs. `constants` has assignments such as `ITEMS_BEFORE_RESTART = 200`.

@@ -1,5 +1,5 @@
 //! Chooses the Python names for the tables and variables of a case. They must not clash with keywords, or with the *helpers*, the Python
-//! functions that are copied into the test file. The `Writer` of a test owns one `Names`.
+//! functions that are copied into the test file. The `TestWriter` of a test owns one [`PythonNames`].
 
 use std::collections::{BTreeMap, BTreeSet};
 

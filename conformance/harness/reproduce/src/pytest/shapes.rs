@@ -42,15 +42,10 @@ fn is_variable(value: &Value) -> bool {
 fn fits(shape: &Shape, value: &Value) -> bool {
     match (&shape.kind, value) {
         _ if is_variable(value) => true,
-        (Kind::Structure(members), Value::Object(fields)) => {
-            for (name, value) in fields {
-                let member = members.iter().find(|member| member.name == *name);
-                if !member.is_some_and(|member| fits(&member.shape, value)) {
-                    return false;
-                }
-            }
-            true
-        }
+        (Kind::Structure(members), Value::Object(fields)) => fields.iter().all(|(name, value)| {
+            let member = members.iter().find(|member| member.name == *name);
+            member.is_some_and(|member| fits(&member.shape, value))
+        }),
         (Kind::List { element, .. }, Value::Array(list)) => {
             list.iter().all(|value| fits(element, value))
         }

@@ -35,7 +35,7 @@ struct Puts<'s> {
 fn batch_of_puts(step: &Step) -> Option<Puts<'_>> {
     let needs_response = step.wants_error() || step.binds();
     let has_own_caller_or_fault = step.caller().is_some() || step.fault().is_some();
-    // Guards are written before a single step, and would be lost in a merged call. See `Writer::write_guards`.
+    // Guards are written before a single step, and would be lost in a merged call. See `TestWriter::write_guards`.
     let is_guarded = !step.marks.guards.is_empty();
     if needs_response || has_own_caller_or_fault || is_guarded {
         return None;
@@ -156,7 +156,8 @@ impl TestWriter<'_> {
     pub(super) fn write_concurrent(&mut self, overlap: Overlap, steps: &[Step]) {
         let Some(first) = steps.first() else { return };
         for step in steps {
-            self.let_client_retry(step);
+            // This only tells the test's client which errors to retry: a concurrent step gets no retry loop of its own.
+            self.register_retries(step);
             self.write_guards(step);
         }
         let functions = self.lambdas(steps);
@@ -166,12 +167,6 @@ impl TestWriter<'_> {
         // Without an expectation, `write_result` only demands success, and assigns the variables that `first` binds.
         let expectation = None;
         self.write_result(first, &call, expectation, PythonEncoding::Boto3);
-    }
-
-    /// Makes the test's client retry the transient errors of a concurrent step. This writes no statement.
-    fn let_client_retry(&mut self, step: &Step) {
-        // A concurrent step gets no retry loop of its own, so it has no use for the timeout of one.
-        let _loop_timeout_s = self.register_retries(step);
     }
 
     /// The arguments for the helper that sends concurrent steps: a lambda for each step, or one generator expression if the steps form a
@@ -186,11 +181,8 @@ impl TestWriter<'_> {
             // `i=i` gives each lambda the value that `i` has in its round.
             return format!("*(lambda i=i: {request} for i in range({count}))");
         }
-        joined(
-            steps
-                .iter()
-                .map(|step| format!("lambda: {}", self.racing_request(step))),
-        )
+        let lambda = |step| format!("lambda: {}", self.racing_request(step));
+        joined(steps.iter().map(lambda))
     }
 
     /// The expression for a concurrent request. If a correct service may reject it, the error is returned instead of raised.

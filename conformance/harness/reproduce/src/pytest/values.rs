@@ -1,4 +1,4 @@
-//! Translates the values of a case into Python expressions, for the `Writer` that generates a pytest file. Text from a case only ever
+//! Translates the values of a case into Python expressions, for the `TestWriter` that generates a pytest file. Text from a case only ever
 //! becomes a string literal, never code.
 //!
 //! For example, `{"TableName": "${case}-t", "Limit": "${n}"}` becomes `{"TableName": f"{prefix}-t", "Limit": n}`.

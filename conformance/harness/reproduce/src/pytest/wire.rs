@@ -40,10 +40,7 @@ fn looks_at_wire(step: &Step) -> bool {
     );
 
     // One alternative may be a success and another an error, and only a raw reply has the same form for both.
-    if step.has_alternatives() {
-        return true;
-    }
-    looks_at_http || looks_at_raw_error || lists_all_fields
+    looks_at_http || looks_at_raw_error || lists_all_fields || step.has_alternatives()
 }
 
 /// Whether boto3 would reject a request, or send another one.

@@ -82,11 +82,7 @@ impl<'s> TestWriter<'s> {
 
     /// What a step has found, if it is the one that has failed.
     pub fn finding_of(&self, step: &Step) -> Option<&'s Finding> {
-        if step.marks.is_check {
-            self.finding
-        } else {
-            None
-        }
+        self.finding.filter(|_| step.marks.is_check)
     }
 
     /// Whether the service has wrongly responded with this error.

@@ -35,13 +35,6 @@ const SHORT_STEPS_MAX: usize = 40;
 /// calls already give a race more chances.
 const LONG_GUESS_RUNS: u32 = chance::REPEATS_MAX / 4;
 
-/// The steps of a sequence that may have failed.
-struct SuspectSteps {
-    positions: Vec<usize>,
-    /// The failure as those steps show it.
-    failure: Failure,
-}
-
 /// What a search assumes about a failure.
 #[derive(Clone, Copy, PartialEq)]
 enum Assumed {
@@ -79,11 +72,19 @@ fn with_endings(
 
 /// The guesses in the order in which they are tried, without duplicates. `sequence` itself comes last.
 fn guesses(sequence: Sequence, failure: &Failure, assumed: Assumed) -> Vec<Sequence> {
-    let parts = edit::guesses(&sequence, failure);
-    let bases = match assumed {
-        Assumed::Reliable => sequential_then_concurrent(parts, sequence),
-        Assumed::Flaky => smallest_largest_and_whole(&parts, sequence),
-    };
+    let mut parts = edit::guesses(&sequence, failure);
+    let mut bases = Vec::new();
+    if assumed == Assumed::Reliable {
+        // Such a failure seldom needs concurrency, so all guesses first have their concurrent steps sent one after the other.
+        parts.push(sequence);
+        bases.extend(parts.iter().filter_map(without_concurrency));
+        bases.extend(parts);
+    } else {
+        // A guess for a flaky failure runs many times, so only three are tried.
+        bases.extend(parts.first().cloned());
+        bases.extend(parts.pop());
+        bases.push(sequence);
+    }
     let mut guesses = Vec::new();
     for base in bases {
         for form in simpler_forms_first(base, assumed) {
@@ -93,24 +94,6 @@ fn guesses(sequence: Sequence, failure: &Failure, assumed: Assumed) -> Vec<Seque
         }
     }
     guesses
-}
-
-/// The partial guesses and the whole case, first with their concurrent steps sent one after the other, and then as they are. A reliable
-/// failure seldom needs concurrency.
-fn sequential_then_concurrent(mut parts: Vec<Sequence>, whole: Sequence) -> Vec<Sequence> {
-    parts.push(whole);
-    let mut bases = Vec::from_iter(parts.iter().filter_map(without_concurrency));
-    bases.extend(parts);
-    bases
-}
-
-/// A guess for a flaky failure runs many times, so only three are tried.
-fn smallest_largest_and_whole(parts: &[Sequence], whole: Sequence) -> Vec<Sequence> {
-    let mut bases = Vec::new();
-    bases.extend(parts.first().cloned());
-    bases.extend(parts.last().cloned());
-    bases.push(whole);
-    bases
 }
 
 /// Up to three forms of `base`, in the order in which they are tried: without injected faults, without PartiQL, and as it is.
@@ -163,7 +146,7 @@ impl<S: Service> Shrinker<'_, S> {
         failure: &Failure,
     ) -> Result<Failing, NotReproduced> {
         (self.limits.progress)(0, whole.steps.len());
-        let SuspectSteps { positions, failure } = self.suspects(whole, failure).await;
+        let (positions, failure) = self.suspects(whole, failure).await;
         let (whole, endings) = with_endings(whole, &positions, &failure);
         let mut why = NotReproduced::ByModel;
         for assumed in [Assumed::Reliable, Assumed::Flaky] {
@@ -188,9 +171,10 @@ impl<S: Service> Shrinker<'_, S> {
         Err(why)
     }
 
-    /// The steps of `whole` from which the failure may come. One step of a case, such as a loop, may have become many steps of `whole`. If
-    /// so, this runs them on the service to find the one that fails. If that does not succeed, all of them remain suspects.
-    async fn suspects(&self, whole: &Sequence, failure: &Failure) -> SuspectSteps {
+    /// The positions of the steps of `whole` from which the failure may come, and the failure as they show it. One step of a case, such as a
+    /// loop, may have become many steps of `whole`. If so, this runs them on the service to find the one that fails. If that does not
+    /// succeed, all of them remain suspects.
+    async fn suspects(&self, whole: &Sequence, failure: &Failure) -> (Vec<usize>, Failure) {
         let positions = start::suspect_positions(whole, failure.finding());
         let is_of_preparation = failure.finding().step.kind == StepKind::Preparation;
         let can_be_located = last_needed_step(failure).is_some() || is_of_preparation;
@@ -198,21 +182,18 @@ impl<S: Service> Shrinker<'_, S> {
             && can_be_located
             && let Some(located) = self.locate_failing_step(whole, &positions, failure).await
         {
-            return located;
+            return (Vec::from_iter(located.position()), located);
         }
-        SuspectSteps {
-            positions,
-            failure: failure.clone(),
-        }
+        (positions, failure.clone())
     }
 
-    /// Runs the case to find out which one of the steps at `positions` fails, and how.
+    /// Runs the case, and returns the failure of the one of the steps at `positions` that fails.
     async fn locate_failing_step(
         &self,
         whole: &Sequence,
         positions: &[usize],
         wanted: &Failure,
-    ) -> Option<SuspectSteps> {
+    ) -> Option<Failure> {
         let mut sequence = with_only_suspects_asserting(whole, positions)?;
         let is_of_suspect =
             |failure: &&Failure| failure.position().is_some_and(|at| positions.contains(&at));
@@ -222,10 +203,7 @@ impl<S: Service> Shrinker<'_, S> {
             let failures = Failure::all_of(&result.failure?);
             let of_suspects = Vec::from_iter(failures.iter().filter(is_of_suspect));
             if let Some(found) = Likeness::Similar.best_match(&of_suspects, wanted) {
-                return Some(SuspectSteps {
-                    positions: vec![found.position()?],
-                    failure: found.clone(),
-                });
+                return Some(found.clone());
             }
             if self.is_out_of_budget() {
                 return None;

@@ -12,14 +12,14 @@
 //! | 1 | 2 | passes |
 //! | 1 | 1 | fails, and only write 2 is left |
 //!
-//! The last step of a case, the one that fails, is its *final check*. After each edit, the [`oracle`] runs the case on the reference model to
-//! compute what the final check has to expect now.
+//! After each edit, the [`oracle`] runs the case on the reference model to compute what the final check has to expect now.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use super::service::Likeness;
 use super::{Failing, Service, Shrinker};
 use crate::edit::{self, Edit, Pass};
+use crate::reproduction::ShrinkEnding;
 use crate::sequence::Sequence;
 use crate::symptom::Failure;
 use crate::{margins, oracle};
@@ -33,21 +33,6 @@ const VERY_MANY_EDITS: usize = 10 * MANY_EDITS;
 /// The most other defects that are recorded while shrinking one failure.
 const OTHER_DEFECTS_MAX: usize = 2;
 
-/// Why the search has ended.
-#[derive(Clone, Copy)]
-pub(super) enum SearchEnd {
-    /// No edit improves the case any more.
-    Minimal,
-    OutOfBudget,
-}
-
-/// An edit of the best case that has not been tried yet.
-struct Candidate {
-    sequence: Sequence,
-    /// Its entry in `Shrinker::tried`.
-    hash: u64,
-}
-
 /// What has become of a candidate.
 enum CandidateOutcome {
     /// It fails like the best case, and may replace it.
@@ -59,7 +44,7 @@ enum CandidateOutcome {
 
 impl<S: Service> Shrinker<'_, S> {
     /// Applies all passes, again and again, until none improves the case.
-    pub(super) async fn apply_all_passes(&mut self, best: &mut Failing) -> SearchEnd {
+    pub(super) async fn apply_all_passes(&mut self, best: &mut Failing) -> ShrinkEnding {
         while !self.is_out_of_budget() {
             let before = best.sequence.clone();
             for pass in edit::PASSES {
@@ -73,12 +58,11 @@ impl<S: Service> Shrinker<'_, S> {
                 continue;
             }
             // If the budget ran out during this round, some edits were never tried.
-            if self.is_out_of_budget() {
-                return SearchEnd::OutOfBudget;
+            if !self.is_out_of_budget() {
+                return ShrinkEnding::Minimal;
             }
-            return SearchEnd::Minimal;
         }
-        SearchEnd::OutOfBudget
+        ShrinkEnding::OutOfTries
     }
 
     /// Whether shrinking may stop tracking the [subject](crate::subject::TrackedItem), the item that has to stay wrong. While it is tracked,
@@ -155,7 +139,7 @@ impl<S: Service> Shrinker<'_, S> {
         let mut hashes = Vec::new();
         let mut candidates = Vec::new();
         for chunk in chunks {
-            if let Some(Candidate { sequence, hash }) = self.new_candidate(&best.sequence, chunk) {
+            if let Some((sequence, hash)) = self.new_candidate(&best.sequence, chunk) {
                 hashes.push(hash);
                 candidates.push(sequence);
             }
@@ -197,21 +181,16 @@ impl<S: Service> Shrinker<'_, S> {
         }
     }
 
-    /// Applies edits to a copy of `best`, and records the result as tried. `None` if it is invalid, unchanged or already tried, or if it
-    /// shortens a wait that DynamoDB's tolerances require.
-    fn new_candidate(&mut self, best: &Sequence, edits: &[Edit]) -> Option<Candidate> {
+    /// Applies edits to a copy of `best`, and returns the result with the hash under which it is now recorded as tried. `None` if it is
+    /// invalid, unchanged or already tried, or if it shortens a wait that DynamoDB's tolerances require.
+    fn new_candidate(&mut self, best: &Sequence, edits: &[Edit]) -> Option<(Sequence, u64)> {
         let candidate = edit::applied(best, edits)?;
         if candidate.steps == best.steps || !margins::are_kept(&candidate) {
             return None;
         }
         let hash = hash_of(&candidate)?;
-        if !self.tried.insert(hash) {
-            return None;
-        }
-        Some(Candidate {
-            sequence: candidate,
-            hash,
-        })
+        let is_new = self.tried.insert(hash);
+        is_new.then_some((candidate, hash))
     }
 
     /// Asks the model what a candidate has to return, and then runs it on the service.

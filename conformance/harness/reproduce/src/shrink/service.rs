@@ -126,32 +126,24 @@ fn rereads_until_timeout(check: &Step) -> bool {
     is_repeated && reads_items_or_listing
 }
 
-/// The steps of a sequence, shortened for a movable clock. Waits take no real time there, so only the timeout of the final check is cut,
-/// and a new wait before the final check lets the same time pass at once.
-fn shortened_for_movable_clock(sequence: &Sequence) -> Vec<Step> {
-    let mut steps = sequence.setup().to_vec();
-    let mut check = sequence.check().clone();
-    if rereads_until_timeout(&check) {
-        let full_timeout_s = check.within_s().unwrap_or(INDEX_WITHIN_S);
-        steps.push(step::wait(full_timeout_s));
-        check.set_within_s(SHORT_VIRTUAL_TIMEOUT_S);
-    }
-    steps.push(check);
-    steps
-}
-
-/// The steps of a sequence, shortened for a real clock: the timeout of the final check is cut, and so are the waits before it. Most of those
-/// allow for DynamoDB's tolerances, such as the minute around a backup, which few emulators need.
-fn shortened_for_real_clock(sequence: &Sequence) -> Vec<Step> {
+/// The steps of a sequence with the timeout of its final check cut. On a movable clock, waits take no real time, so a new wait before the
+/// final check lets the same time pass at once. On a real clock, the waits are cut too. Most of those allow for DynamoDB's tolerances, such
+/// as the minute around a backup, which few emulators need.
+fn shortened(sequence: &Sequence, has_movable_clock: bool) -> Vec<Step> {
     let mut steps = sequence.setup().to_vec();
     for step in &mut steps {
-        if step.wait_length_s() > SHORT_WAIT_S {
+        if !has_movable_clock && step.wait_length_s() > SHORT_WAIT_S {
             step.action = build::wait(SHORT_WAIT_S);
         }
     }
     let mut check = sequence.check().clone();
     if rereads_until_timeout(&check) {
-        check.set_within_s(SHORT_REAL_TIMEOUT_S);
+        if has_movable_clock {
+            steps.push(step::wait(check.within_s().unwrap_or(INDEX_WITHIN_S)));
+            check.set_within_s(SHORT_VIRTUAL_TIMEOUT_S);
+        } else {
+            check.set_within_s(SHORT_REAL_TIMEOUT_S);
+        }
     }
     steps.push(check);
     steps
@@ -247,11 +239,7 @@ impl<S: Service> Shrinker<'_, S> {
         if !self.shortens_waits {
             return None;
         }
-        let steps = if self.limits.has_movable_clock {
-            shortened_for_movable_clock(sequence)
-        } else {
-            shortened_for_real_clock(sequence)
-        };
+        let steps = shortened(sequence, self.limits.has_movable_clock);
         if steps == sequence.steps {
             return None;
         }

@@ -97,6 +97,11 @@ impl Step {
         self.expectation().is_none_or(is_only_success)
     }
 
+    /// Whether it has to succeed, and nothing more. A step that accepts even an error has no expectation either, and does not count.
+    pub fn has_only_to_succeed(&self) -> bool {
+        self.wants_only_success() && !self.accepts_any_response()
+    }
+
     /// The time limit of a poll, or of the scans of an index.
     pub fn within_s(&self) -> Option<f64> {
         match &self.action {

@@ -35,30 +35,15 @@ pub enum RestorableLag {
     Stuck,
 }
 
-/// A short case that waits, and then asks whether the latest restorable time has advanced.
-struct Probe {
-    wait_s: u32,
-    /// What the service is known to do if this is the first probe that it passes.
-    shows: RestorableLag,
-}
-
-const PROBES_ON_MOVABLE_CLOCK: &[Probe] = &[
+/// The waits of the probes, each with what the service is known to do if that is the first probe which it passes.
+const PROBES_ON_MOVABLE_CLOCK: &[(u32, RestorableLag)] = &[
     // A description may be stale for 10 s after a change, so the runner retries a wrong one for that long. This wait outlasts that time.
-    Probe {
-        wait_s: 11,
-        shows: RestorableLag::Follows,
-    },
+    (11, RestorableLag::Follows),
     // This wait is above `WINDOW_WAITS_S`, so the runner does not extend it.
-    Probe {
-        wait_s: 1900,
-        shows: RestorableLag::Lags,
-    },
+    (1900, RestorableLag::Lags),
 ];
 /// On a real clock there is no probe for a lag, which would take minutes.
-const PROBES_ON_REAL_CLOCK: &[Probe] = &[Probe {
-    wait_s: 3,
-    shows: RestorableLag::Follows,
-}];
+const PROBES_ON_REAL_CLOCK: &[(u32, RestorableLag)] = &[(3, RestorableLag::Follows)];
 
 impl RestorableLag {
     /// Classifies the service by running probes with increasing waits. The first probe that passes decides. The result is `Stuck` if none
@@ -69,13 +54,13 @@ impl RestorableLag {
         } else {
             PROBES_ON_REAL_CLOCK
         };
-        for probe in probes {
-            if let Some(case) = case_of_probe(probe.wait_s)
+        for &(wait_s, lag) in probes {
+            if let Some(case) = case_of_probe(wait_s)
                 && !(limits.stops)()
                 && let Some(result) = service.run(case.program().clone()).await
                 && result.verdict == Verdict::Pass
             {
-                return probe.shows;
+                return lag;
             }
         }
         Self::Stuck
@@ -159,9 +144,8 @@ pub fn may_be_too_early(sequence: &Sequence, position: usize) -> bool {
         return false;
     };
     let check = sequence.check();
-    let has_to_succeed = request.wants_only_success() && !request.accepts_any_response();
     let checks_items = check.reads_items() || check.is_export();
-    if !request.names_time() || !has_to_succeed || !checks_items {
+    if !request.names_time() || !request.has_only_to_succeed() || !checks_items {
         return false;
     }
     age_of_named_time_s(request, before) < *WINDOW_WAITS_S.start()

@@ -3,8 +3,7 @@
 //!
 //! Each method that returns an `Option` recognises one kind of failure, and returns `None` for the others.
 //!
-//! The *live table* is the one that clients write to, and a *recovery* is a restore, an export or an import. A failure *needs* something
-//! if the shrinker has tried every edit and could not remove it.
+//! A *recovery* is a restore, an export or an import. A failure *needs* whatever the shrinker has tried to remove, and could not.
 
 use lookback_cases::finding::{Got, Insight, Mismatch, RecoveryPath, Tier, Wanted};
 use lookback_cases::{story, words};

@@ -1,6 +1,5 @@
 //! Names the *trigger* of a failure: what it needs, such as "after a kill" or "with HeaderList". `Reproduction::title` appends it to the
-//! *symptom*, the part of the title that says what is wrong. The *final check* is the failing last step of the case, the *setup* is all steps
-//! before it, and a *fault* is an injected failure, such as a kill or a lost response.
+//! *symptom*, the part of the title that says what is wrong. A *fault* is an injected failure, such as a kill or a lost response.
 //!
 //! In a [minimal](Reproduction::is_minimal) case, shrinking has removed all that the failure can do without, so every unusual feature
 //! that remains is needed. Apart from faults, triggers are therefore named only for minimal cases.
@@ -46,7 +45,8 @@ impl Reproduction {
         if let Some(fault) = self.needed_fault() {
             return Some(fault);
         }
-        if !self.is_minimal || self.symptom_names_trigger() {
+        // The symptom already names a write after the recovered time, and a retried transaction.
+        if !self.is_minimal || self.later_write().is_some() || self.applies_transaction_twice() {
             return None;
         }
         let write = self.needed_write();
@@ -58,24 +58,13 @@ impl Reproduction {
         if let Some(option) = self.needed_option() {
             return Some(option);
         }
-        match (write, self.needed_value()) {
+        // If digits are lost, the symptom says that the value is a number.
+        let value = self.unusual_value().filter(|_| !self.loses_digits());
+        match (write, value) {
             (Some(write), Some(value)) => Some(format!("{write} {value}")),
             (Some(phrase), None) | (None, Some(phrase)) => Some(phrase),
             (None, None) => self.needed_unrelated_call(),
         }
-    }
-
-    /// Whether the trigger is one that the symptom already names: a write after the recovered time, or a retried transaction.
-    fn symptom_names_trigger(&self) -> bool {
-        self.later_write().is_some() || self.applies_transaction_twice()
-    }
-
-    /// A phrase for the only unusual value. There is none if digits are lost, because the symptom then says that the value is a number.
-    fn needed_value(&self) -> Option<String> {
-        if self.loses_digits() {
-            return None;
-        }
-        self.unusual_value()
     }
 
     /// Names the last fault. The case need not be minimal, because shrinking starts by trying it without faults.

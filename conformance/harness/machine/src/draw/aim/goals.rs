@@ -7,6 +7,7 @@ use super::operations::Disturbance;
 use crate::Api;
 use crate::attribute::{Attribute, Scalar, numbered_key};
 use crate::draw::Draw;
+use crate::draw::imports::ALL_IN_ONE_OBJECT;
 use crate::goal::Goal;
 use crate::object::{ImportEncoding, ImportFormat};
 use crate::operation::{Name, Operation, RestartLoad, RestartOperation};
@@ -107,12 +108,10 @@ impl Draw {
         for item in &mut items {
             self.world.rank_key.set_plain(item, 1);
         }
-        let Some(files) =
-            self.upload_in_one_object(ImportEncoding::uncompressed(ImportFormat::Json), &items)
-        else {
-            return;
-        };
-        self.import_and_await(files, &schema, ALL_INDEXES_PERCENT);
+        let encoding = ImportEncoding::uncompressed(ImportFormat::Json);
+        if let Some(files) = self.upload_items(encoding, &items, ALL_IN_ONE_OBJECT) {
+            self.import_and_await(files, &schema, ALL_INDEXES_PERCENT);
+        }
     }
 
     /// Uses `operation` to create an index in which several items share a partition. The next read of the table queries that partition,

@@ -36,8 +36,7 @@ impl Draw {
         match obstacle {
             Obstacle::DeletedBackup => {
                 self.take_backup(table);
-                let is_deleted = self.delete_any_backup();
-                if is_deleted {
+                if self.delete_any_backup() {
                     // Wait until the backup is certain to be gone.
                     self.apply(Wait(HOUR_S));
                 }
@@ -46,8 +45,7 @@ impl Draw {
                 self.leave_system_backup(table);
             }
             Obstacle::ExpiredBackup => {
-                let has_system_backup = self.leave_system_backup(table);
-                if has_system_backup {
+                if self.leave_system_backup(table) {
                     self.wait_between_instants(RETENTION_S + 2 * DAY_S);
                 }
             }

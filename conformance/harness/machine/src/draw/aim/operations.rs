@@ -26,7 +26,7 @@ impl Draw {
     pub(super) fn prepare_for(&mut self, operation: Api, table: Name) {
         match operation {
             Api::RestoreTableFromBackup => {
-                if self.state().existing_backups().is_empty() || self.percent_chance(50) {
+                if self.state().existing_backups().is_empty() || self.rng.chance(50) {
                     self.take_backup(table);
                 }
                 self.send_batch(table);

@@ -9,9 +9,12 @@ use crate::Api;
 use crate::draw::Draw;
 use crate::operation::Operation::{self, Await, Repeat};
 use crate::operation::{Name, RestartOperation};
+use crate::random::Random;
 
 /// How many settings of a table are changed before a restart.
 const CHANGE_COUNT: usize = 6;
+/// Such a restart comes without a wait.
+const COMPARES_NO_DESCRIPTIONS: bool = false;
 
 impl Draw {
     pub(super) fn restart_after(&mut self, fault: Fault, operation: Api, table: Name) {
@@ -26,7 +29,7 @@ impl Draw {
             Api::TransactWriteItems | Api::ExportTableToPointInTime | Api::ImportTable => {
                 self.send_token(operation, table);
                 // The token of a transaction lasts only ten minutes, so nothing comes between these steps.
-                self.restart_at_once(fault);
+                self.restart_at_rest(fault, COMPARES_NO_DESCRIPTIONS);
                 self.apply(Repeat(self.latest_token()));
             }
             Api::CreateTable => {
@@ -71,18 +74,14 @@ impl Draw {
     /// A store that persists lazily loses most right after a write. Comparing descriptions needs a wait before the restart, so only half
     /// of the restarts do it.
     fn restart_soon(&mut self, fault: Fault) {
-        let compares_descriptions = self.percent_chance(50);
+        let compares_descriptions = self.rng.chance(50);
+        self.restart_at_rest(fault, compares_descriptions);
+    }
+
+    fn restart_at_rest(&mut self, fault: Fault, compares_descriptions: bool) {
         self.apply(Operation::Restart(RestartOperation {
             fault,
             compares_descriptions,
-            load: None,
-        }));
-    }
-
-    fn restart_at_once(&mut self, fault: Fault) {
-        self.apply(Operation::Restart(RestartOperation {
-            fault,
-            compares_descriptions: false,
             load: None,
         }));
     }

@@ -46,7 +46,7 @@ impl Draw {
         self.enable_recovery(table);
         let mut changes = Vec::new();
         for key in distinct_keys(&pool.keys) {
-            if self.percent_chance(DELETED_KEY_PERCENT) {
+            if self.rng.chance(DELETED_KEY_PERCENT) {
                 changes.push(ItemAction::Delete(key.clone()));
             } else {
                 changes.push(ItemAction::Put(self.any_item(key)));
@@ -83,7 +83,7 @@ impl Draw {
             let similar = self.rng.choose(&lookalikes(&value));
             let similar = similar.unwrap_or(Scalar::S.plain(0));
             earlier.push(ItemAction::Put(with_attributes(&item, [("a", similar)])));
-            if self.percent_chance(50) {
+            if self.rng.chance(50) {
                 puts.push(ItemAction::Put(item.clone()));
             } else {
                 let update = ItemAction::update(key, [("a", AttributeEdit::Set(value))]);

@@ -120,11 +120,8 @@ impl Draw {
         let keys = deleted.iter().filter_map(|item| definition.key(item));
         let mut deletions: Vec<ItemAction> = keys.map(ItemAction::Delete).collect();
         if self.has(Feature::Transactions) {
-            let largest = ItemWrite::new(
-                Route::TRANSACTION,
-                table,
-                deletions.drain(..TRANSACTION_SIZE_MAX),
-            );
+            let changes = deletions.drain(..TRANSACTION_SIZE_MAX);
+            let largest = ItemWrite::new(Route::TRANSACTION, table, changes);
             self.apply(Operation::Write(largest));
         }
         self.send_batches(table, &deletions);
@@ -138,14 +135,10 @@ impl Draw {
         let per_object = 1;
         let schema = self.any_schema();
         let items = self.numbered_items(&schema, OBJECT_COUNT, per_partition);
-        let Some(files) = self.upload_items(
-            ImportEncoding::uncompressed(ImportFormat::Json),
-            &items,
-            per_object,
-        ) else {
-            return;
-        };
-        self.import_and_await(files, &schema, self.world.index_percent);
+        let encoding = ImportEncoding::uncompressed(ImportFormat::Json);
+        if let Some(files) = self.upload_items(encoding, &items, per_object) {
+            self.import_and_await(files, &schema, self.world.index_percent);
+        }
     }
 
     /// Updates one item `count` times, and a day later recovers some of its versions.
@@ -157,10 +150,8 @@ impl Draw {
         let per_partition = 1;
         let key = numbered_key(&schema, key_number, per_partition);
         for version in 0..count {
-            let update = ItemAction::update(
-                key.clone(),
-                [("v", AttributeEdit::Set(Scalar::N.plain(version)))],
-            );
+            let edit = AttributeEdit::Set(Scalar::N.plain(version));
+            let update = ItemAction::update(key.clone(), [("v", edit)]);
             self.apply_uncounted(&Operation::single_write(table, update));
             // Save about a dozen versions. The odd interval is unlikely to coincide with a store's own snapshot interval.
             if version % SAVED_VERSION_INTERVAL == FIRST_SAVED_VERSION {
@@ -209,10 +200,8 @@ impl Draw {
         for entry in self.entries_of(table) {
             let is_small = entry.items().any(|item| !item.contains_key(LARGE));
             if is_small {
-                deletions.push(ItemWrite::single(
-                    table,
-                    ItemAction::Delete(entry.owned_key()),
-                ));
+                let deletion = ItemAction::Delete(entry.owned_key());
+                deletions.push(ItemWrite::single(table, deletion));
             }
         }
         let count = (deletions.len() / 2).min(OVERLAPPING_DELETIONS_MAX);

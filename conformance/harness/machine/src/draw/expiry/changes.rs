@@ -118,11 +118,8 @@ impl ExpiringTable {
         let writes = match method {
             Method::Put(route) => vec![ItemWrite::new(route, self.name, [ItemAction::Put(item)])],
             Method::Update(route) => {
-                vec![ItemWrite::new(
-                    route,
-                    self.name,
-                    [self.update_to(key, &item)],
-                )]
+                let update = self.update_to(key, &item);
+                vec![ItemWrite::new(route, self.name, [update])]
             }
             Method::UpdateOtherAttribute => vec![single(ItemAction::increment(key))],
             Method::RejectedPut => vec![ItemWrite {

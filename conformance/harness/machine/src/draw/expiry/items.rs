@@ -29,10 +29,8 @@ impl ExpiringTable {
         if let Some(last) = keys.last()
             && last.kind == Scalar::S
         {
-            key.insert(
-                last.name.to_owned(),
-                json!({ "S": format!("{number}: {label}") }),
-            );
+            let text = format!("{number}: {label}");
+            key.insert(last.name.to_owned(), Scalar::S.value(&text));
         }
         key
     }
@@ -109,8 +107,8 @@ impl ExpiringTable {
     /// An item with each time to live, with each value that only resembles one, and without any.
     pub fn items_with_every_time(&mut self) -> Vec<Item> {
         let mut items = Vec::new();
-        for time in times::all() {
-            items.extend(self.new_item(time.name, Some(time.value)));
+        for (name, time) in times::all() {
+            items.extend(self.new_item(name, Some(time)));
         }
         items.extend(self.item_with_named_time(NONE));
         items

@@ -43,12 +43,6 @@ const WHOLE_TIMES: [(&str, i64); 6] = [
     ("due in its low 32 bits", DUE_S + (1 << 32)),
 ];
 
-#[derive(Clone)]
-pub(crate) struct NamedValue {
-    pub name: &'static str,
-    pub value: Value,
-}
-
 /// A time that the program defines at its start.
 struct DefinedTime {
     name: &'static str,
@@ -58,22 +52,14 @@ struct DefinedTime {
 
 /// The times in the order of their variables: those in whole seconds, and then [`DUE`] in each unusual spelling.
 fn defined_times() -> Vec<DefinedTime> {
-    let mut times = Vec::new();
-    for (name, ahead_s) in WHOLE_TIMES {
-        times.push(DefinedTime {
-            name,
-            ahead_s,
-            spelling: Spelling::WHOLE,
-        });
-    }
-    for spelling in Spelling::UNUSUAL {
-        times.push(DefinedTime {
-            name: spelling.name,
-            ahead_s: DUE_S,
-            spelling,
-        });
-    }
-    times
+    let time = |name, ahead_s, spelling| DefinedTime {
+        name,
+        ahead_s,
+        spelling,
+    };
+    let whole = WHOLE_TIMES.map(|(name, ahead_s)| time(name, ahead_s, Spelling::WHOLE));
+    let unusual = Spelling::UNUSUAL.map(|spelling| time(spelling.name, DUE_S, spelling));
+    whole.into_iter().chain(unusual).collect()
 }
 
 /// The operations that define the times.
@@ -91,11 +77,11 @@ pub(super) fn next_defined() -> Value {
     Scalar::N.value(&Spelling::WHOLE.text(next_number))
 }
 
-/// Values that resemble the first expiry time that a program defines, but must not expire an item (clause TTL-005).
-pub(crate) fn lookalikes() -> [NamedValue; 9] {
+/// Values that resemble the first expiry time that a program defines, but must not expire an item (clause TTL-005), each after its name.
+pub(crate) fn lookalikes() -> [(&'static str, Value); 9] {
     let first_number = 0;
     let time = Spelling::WHOLE.text(first_number);
-    let values = [
+    [
         (A_STRING, json!({ "S": time })),
         ("a set", json!({ "NS": [time] })),
         ("a list", json!({ "L": [{ "N": time }] })),
@@ -105,18 +91,14 @@ pub(crate) fn lookalikes() -> [NamedValue; 9] {
         ("zero", json!({ "N": "0" })),
         ("a duration", json!({ "N": "3600" })),
         ("beyond 64 bits", json!({ "N": "1E+30" })),
-    ];
-    values.map(|(name, value)| NamedValue { name, value })
+    ]
 }
 
-/// Every defined time, and every lookalike.
-pub(super) fn all() -> Vec<NamedValue> {
+/// Every defined time, and every lookalike, each after its name.
+pub(super) fn all() -> Vec<(&'static str, Value)> {
     let mut values = Vec::new();
     for (number, time) in defined_times().into_iter().enumerate() {
-        values.push(NamedValue {
-            name: time.name,
-            value: Scalar::N.value(&time.spelling.text(number)),
-        });
+        values.push((time.name, Scalar::N.value(&time.spelling.text(number))));
     }
     values.extend(lookalikes());
     values
@@ -127,6 +109,7 @@ pub(super) fn value_of(name: &str) -> Option<Value> {
     if name == NONE {
         return None;
     }
-    let named = all().into_iter().find(|time| time.name == name);
-    Some(named.known("a time to live").value)
+    let named = all().into_iter().find(|(other, _)| *other == name);
+    let (_, value) = named.known("a time to live");
+    Some(value)
 }

@@ -158,11 +158,8 @@ impl Python<'_> {
 
     /// The condition that an object has exactly the fields with these names.
     fn has_members(&self, part: &ResponsePart, names: &Value) -> String {
-        format!(
-            "sorted({}) == sorted({})",
-            part.value_or("[]"),
-            self.value(names)
-        )
+        let fields = part.value_or("[]");
+        format!("sorted({fields}) == sorted({})", self.value(names))
     }
 
     /// The condition that one of `alternatives` matches. They are a list of patterns, or a variable with a list of values.
@@ -174,11 +171,8 @@ impl Python<'_> {
         if patterns.iter().all(|it| it.is_string() || it.is_number()) {
             return self.is_one_of(&part.value, patterns);
         }
-        any_of(
-            patterns
-                .iter()
-                .map(|it| self.matches(&part.non_raising(), it)),
-        )
+        let part = part.non_raising();
+        any_of(patterns.iter().map(|it| self.matches(&part, it)))
     }
 
     /// The condition that the Python expression `value` equals one of some strings or numbers.
@@ -200,11 +194,9 @@ impl Python<'_> {
     /// The conditions that a list has each of `elements`, which is a list of patterns, or a variable with a list of values.
     fn contains(&self, list: &ResponsePart, elements: &Value) -> Vec<String> {
         if elements.is_string() {
-            return vec![format!(
-                "all(it in {} for it in {})",
-                list.value_or("[]"),
-                self.value(elements)
-            )];
+            let found = list.value_or("[]");
+            let expected = self.value(elements);
+            return vec![format!("all(it in {found} for it in {expected})")];
         }
         let patterns = elements.list("").iter();
         patterns.map(|it| self.has_element(list, it)).collect()
@@ -219,10 +211,8 @@ impl Python<'_> {
             self.list_of_items(patterns)
         };
         if let Some(values) = values {
-            return vec![format!(
-                "unordered({}) == unordered({values})",
-                list.value_or("[]")
-            )];
+            let found = list.value_or("[]");
+            return vec![format!("unordered({found}) == unordered({values})")];
         }
         if patterns.is_empty() {
             return vec![format!("{} == []", list.value)];
@@ -242,11 +232,8 @@ impl Python<'_> {
         // Nested comprehensions get the variables `it`, `it_`, `it__` and so on.
         let name = format!("it{}", "_".repeat(list.depth));
         let conditions = self.matches(&list.element(&name).non_raising(), pattern);
-        format!(
-            "any({} for {name} in {})",
-            all_of(&conditions),
-            list.value_or("[]")
-        )
+        let found = list.value_or("[]");
+        format!("any({} for {name} in {found})", all_of(&conditions))
     }
 
     /// The Python list of the items in `patterns`. `None` unless there is at least one pattern, and all are `$item` patterns.

@@ -1,4 +1,4 @@
-//! Writes the steps that upload S3 objects, or compare the items of a table or an export. Called by `Writer::write_step`.
+//! Writes the steps that upload S3 objects, or compare the items of a table or an export. Called by `TestWriter::write_step`.
 //!
 //! A comparison has up to four [`ItemLists`]: `are` has all items, `contain` and `lack` have parts of items that must be present or absent,
 //! and `changes` has the records of an incremental export. The functions that the Python calls are in `helpers.py`.

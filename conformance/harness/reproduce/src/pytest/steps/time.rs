@@ -112,10 +112,6 @@ impl TestWriter<'_> {
             // This is the case that `needs_movable_clock` recognises.
             (false, false) => ("not movable_clock()", use_clock),
         };
-        self.skip_if(condition, &waits, advice);
-    }
-
-    fn skip_if(&mut self, condition: &str, waits: &Waits, advice: &str) {
         let reason = format!("needs {} to pass: {advice}", in_words(waits.full_s));
         self.line(&format!("if {condition}:"));
         self.line(&format!("    pytest.skip({})", quoted(&reason)));
