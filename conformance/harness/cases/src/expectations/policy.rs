@@ -42,12 +42,13 @@ pub struct Policy {
 impl Policy {
     /// A policy that counts differences at least as severe as `tier`.
     pub fn new(corpus: &Corpus, rules: &Rules, tier: Tier) -> Self {
-        let (cases, mut rules) = (corpus.cases.iter(), rules.clone());
-        let file = rules.expectations.as_mut();
-        let ages = file
-            .map(|it| migrate(it, &corpus.cases))
-            .unwrap_or_default();
+        let mut rules = rules.clone();
+        let ages = match &mut rules.expectations {
+            Some(file) => migrate(file, &corpus.cases),
+            None => BTreeMap::new(),
+        };
         let placeholders = corpus.cases.iter().filter(|it| it.is_placeholder());
+        let cases = corpus.cases.iter();
         let evidence = cases.map(|case| (case.id.clone(), CaseEvidence::of(corpus, case)));
         Self {
             rules,
@@ -75,11 +76,8 @@ impl Policy {
     /// The result to report: the verdict is recomputed without the differences that are less severe than the policy's `tier`.
     pub fn restricted_to_tiers(&self, run: &CaseResult) -> CaseResult {
         let is_counted = |it: &Finding| it.tier() <= Some(self.tier);
-        match run
-            .failure
-            .as_ref()
-            .map(|failure| counting_only(failure, is_counted))
-        {
+        let failure = run.failure.as_ref();
+        match failure.map(|it| counting_only(it, is_counted)) {
             None | Some((Verdict::Fail, _)) => run.clone(),
             Some((verdict, reason)) => CaseResult {
                 verdict,
@@ -150,11 +148,8 @@ impl Policy {
             .filter(|_| !run.id.starts_with(super::OWN))
             .map_or(Weight::Firm, |it| it.weight(run.failure.as_ref()));
         if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {
-            return self.rules.standing_up_to_tier(
-                self.tier,
-                &self.restricted_to_tiers(run),
-                weight,
-            );
+            let counted = self.restricted_to_tiers(run);
+            return self.rules.standing_up_to_tier(self.tier, &counted, weight);
         }
         let is_in_scope = |tier: Option<Tier>| tier.is_some_and(|tier| tier <= self.tier);
         let known = self.rules.known_differences(&run.id);

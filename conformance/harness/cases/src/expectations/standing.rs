@@ -90,10 +90,7 @@ impl Rules {
             (Verdict::Unspecified, _) => Standing::Expected,
             // A run with a shorter time limit cannot reproduce this known failure.
             (Verdict::Indeterminate, Verdict::Fail)
-                if self
-                    .expectations
-                    .iter()
-                    .all(|file| file.timed_out_at_known_failure(run)) =>
+                if file.is_none_or(|it| it.timed_out_at_known_failure(run)) =>
             {
                 Standing::Expected
             }

@@ -10,6 +10,7 @@ use crate::finding::Tier;
 use crate::knowledge::Weight;
 use crate::pattern::Difference;
 use crate::stored::Failure;
+use crate::verdict::reason::CUT_SHORT;
 use crate::verdict::{CaseResult, Verdict};
 
 fn run(id: &str, verdict: Verdict) -> CaseResult {
@@ -44,117 +45,65 @@ fn rules_expecting(verdict: Verdict) -> Rules {
     }
 }
 
-#[test]
-fn a_listed_failure_is_expected() {
-    assert_eq!(
-        rules_expecting(Verdict::Fail).standing_up_to_tier(
-            Tier::Wording,
-            &run("a/b", Verdict::Fail),
-            Weight::Firm
-        ),
-        Standing::Expected
-    );
+fn standing(rules: &Rules, run: &CaseResult, weight: Weight) -> Standing {
+    rules.standing_up_to_tier(Tier::Wording, run, weight)
 }
 
 #[test]
-fn a_pass_of_a_listed_failure_is_unexpected() {
-    assert_eq!(
-        rules_expecting(Verdict::Fail).standing_up_to_tier(
-            Tier::Wording,
-            &run("a/b", Verdict::Pass),
-            Weight::Firm
+fn only_the_listed_verdict_is_expected() {
+    use Verdict::{Fail, Indeterminate, Pass};
+    for (listed, found, weight, expected) in [
+        (Fail, Fail, Weight::Firm, Standing::Expected),
+        (Fail, Pass, Weight::Firm, Standing::Unexpected),
+        (Fail, Pass, Weight::Weak, Standing::Unexpected),
+        (Fail, Indeterminate, Weight::Firm, Standing::Unsettled),
+        (
+            Indeterminate,
+            Indeterminate,
+            Weight::Firm,
+            Standing::Expected,
         ),
-        Standing::Unexpected
-    );
-    assert_eq!(
-        rules_expecting(Verdict::Fail).standing_up_to_tier(
-            Tier::Wording,
-            &run("a/b", Verdict::Pass),
-            Weight::Weak
-        ),
-        Standing::Unexpected
-    );
+    ] {
+        let result = standing(&rules_expecting(listed), &run("a/b", found), weight);
+        assert_eq!(result, expected, "{listed:?} {found:?} {weight:?}");
+    }
 }
 
 #[test]
 fn an_unlisted_unsupported_case_is_unexpected_only_with_an_expectation_file() {
-    assert_eq!(
-        rules_expecting(Verdict::Fail).standing_up_to_tier(
-            Tier::Wording,
-            &run("a/c", Verdict::Unsupported),
-            Weight::Firm
-        ),
-        Standing::Unexpected
-    );
-    assert_eq!(
-        Rules::default().standing_up_to_tier(
-            Tier::Wording,
-            &run("a/c", Verdict::Unsupported),
-            Weight::Firm
-        ),
-        Standing::Expected
-    );
+    let unsupported = run("a/c", Verdict::Unsupported);
+    let under = |rules| standing(&rules, &unsupported, Weight::Firm);
+    assert_eq!(under(rules_expecting(Verdict::Fail)), Standing::Unexpected);
+    assert_eq!(under(Rules::default()), Standing::Expected);
 }
 
 #[test]
 fn a_failure_on_weak_evidence_counts_only_when_strict() {
-    let strict = Rules {
-        strict: true,
-        ..Rules::default()
-    };
-    assert_eq!(
-        Rules::default().standing_up_to_tier(
-            Tier::Wording,
-            &run("a/c", Verdict::Fail),
-            Weight::Weak
-        ),
-        Standing::Weak
-    );
-    assert_eq!(
-        strict.standing_up_to_tier(Tier::Wording, &run("a/c", Verdict::Fail), Weight::Weak),
-        Standing::Unexpected
-    );
-    assert_eq!(
-        Rules::default().standing_up_to_tier(
-            Tier::Wording,
-            &run("a/c", Verdict::Fail),
-            Weight::Firm
-        ),
-        Standing::Unexpected
-    );
+    for (strict, weight, expected) in [
+        (false, Weight::Weak, Standing::Weak),
+        (true, Weight::Weak, Standing::Unexpected),
+        (false, Weight::Firm, Standing::Unexpected),
+    ] {
+        let rules = Rules {
+            strict,
+            ..Rules::default()
+        };
+        let result = standing(&rules, &run("a/c", Verdict::Fail), weight);
+        assert_eq!(result, expected, "{strict} {weight:?}");
+    }
 }
 
-#[test]
-fn an_indeterminate_verdict_is_expected_only_if_listed() {
-    assert_eq!(
-        rules_expecting(Verdict::Fail).standing_up_to_tier(
-            Tier::Wording,
-            &run("a/b", Verdict::Indeterminate),
-            Weight::Firm
-        ),
-        Standing::Unsettled
-    );
-    assert_eq!(
-        rules_expecting(Verdict::Indeterminate).standing_up_to_tier(
-            Tier::Wording,
-            &run("a/b", Verdict::Indeterminate),
-            Weight::Firm
-        ),
-        Standing::Expected
-    );
-}
+const TODAY: &str = "2026-01-01";
 
-fn update(file: &mut Expectations, runs: &[CaseResult], cases: &[Case], prefix: &str, today: &str) {
-    file.record(runs, cases, &Case::ids(cases), prefix, today);
+/// Records one run, of a catalogue that has only its case.
+fn update(file: &mut Expectations, run: CaseResult) {
+    let cases = [case(&run.id)];
+    file.record(&[run], &cases, &Case::ids(&cases), "lb-r1", TODAY);
 }
 
 fn case(id: &str) -> Case {
-    load::parse(
-        id,
-        id,
-        r#"{"title": "t", "clauses": ["WIRE-001"], "steps": [{"call": "ListTables"}]}"#,
-    )
-    .unwrap()
+    let text = r#"{"title": "t", "clauses": ["WIRE-001"], "steps": [{"call": "ListTables"}]}"#;
+    load::parse(id, id, text).unwrap()
 }
 
 #[test]
@@ -167,28 +116,16 @@ fn an_update_drops_passes_and_cases_that_no_longer_exist() {
             reason: String::new(),
         },
     );
-    update(
-        &mut file,
-        &[run("a/b", Verdict::Pass)],
-        &[case("a/b")],
-        "lb-r1",
-        "2026-01-01",
-    );
+    update(&mut file, run("a/b", Verdict::Pass));
     assert!(file.expectations.is_empty());
-    assert_eq!(file.measured_on, "2026-01-01");
+    assert_eq!(file.measured_on, TODAY);
 }
 
 #[test]
 fn an_update_keeps_hand_written_reasons() {
     let mut file = rules_expecting(Verdict::Fail).expectations.unwrap();
     file.measured_on = "2025-01-01".to_owned();
-    update(
-        &mut file,
-        &[run("a/b", Verdict::Fail)],
-        &[case("a/b")],
-        "lb-r1",
-        "2026-01-01",
-    );
+    update(&mut file, run("a/b", Verdict::Fail));
     assert_eq!(file.expectations["a/b"].reason, "known");
     assert_eq!(file.measured_on, "2025-01-01");
 }
@@ -196,13 +133,7 @@ fn an_update_keeps_hand_written_reasons() {
 #[test]
 fn a_generated_reason_masks_the_run_specific_name_prefix() {
     let mut file = Expectations::default();
-    update(
-        &mut file,
-        &[run("a/b", Verdict::Fail)],
-        &[case("a/b")],
-        "lb-r1",
-        "2026-01-01",
-    );
+    update(&mut file, run("a/b", Verdict::Fail));
     assert_eq!(
         file.expectations["a/b"].reason,
         "steps/0 DescribeTable: at /Name: expected \"a\", got \"music\""
@@ -211,27 +142,13 @@ fn a_generated_reason_masks_the_run_specific_name_prefix() {
 
 #[test]
 fn a_known_failure_survives_a_run_that_is_too_short_to_reproduce_it() {
+    let rules = rules_expecting(Verdict::Fail);
     let mut timed_out = run("a/b", Verdict::Indeterminate);
-    assert_eq!(
-        rules_expecting(Verdict::Fail).standing_up_to_tier(Tier::Wording, &timed_out, Weight::Firm),
-        Standing::Unsettled
-    );
-    timed_out.reason = Some(format!(
-        "{}, the case allows 60 s",
-        crate::verdict::reason::CUT_SHORT
-    ));
-    assert_eq!(
-        rules_expecting(Verdict::Fail).standing_up_to_tier(Tier::Wording, &timed_out, Weight::Firm),
-        Standing::Expected
-    );
-    let mut file = rules_expecting(Verdict::Fail).expectations.unwrap();
-    update(
-        &mut file,
-        &[timed_out],
-        &[case("a/b")],
-        "lb-r1",
-        "2026-01-01",
-    );
+    timed_out.reason = Some(format!("{CUT_SHORT}, the case allows 60 s"));
+    let result = standing(&rules, &timed_out, Weight::Firm);
+    assert_eq!(result, Standing::Expected);
+    let mut file = rules.expectations.unwrap();
+    update(&mut file, timed_out);
     assert_eq!(file.expectations["a/b"].verdict, Verdict::Fail);
 }
 
@@ -246,23 +163,10 @@ fn listed_ids_without_a_case_are_reported_as_unknown() {
 #[test]
 fn entries_for_user_case_files_survive_runs_without_those_files() {
     let mut file = Expectations::default();
-    let user_cases = [case("file/nightly")];
-    update(
-        &mut file,
-        &[run("file/nightly", Verdict::Fail)],
-        &user_cases,
-        "lb-r1",
-        "2026-01-01",
-    );
+    update(&mut file, run("file/nightly", Verdict::Fail));
     let before = file.clone();
     assert!(file.unknown_among(&["a/b"].into()).is_empty());
-    update(
-        &mut file,
-        &[run("a/b", Verdict::Pass)],
-        &[case("a/b")],
-        "lb-r1",
-        "2026-01-02",
-    );
+    update(&mut file, run("a/b", Verdict::Pass));
     assert_eq!(file.expectations, before.expectations);
     assert_eq!(file.differences, before.differences);
     assert_eq!(file.ran["file/nightly"], before.ran["file/nightly"]);
@@ -276,35 +180,19 @@ fn a_missing_clock_is_not_kept_as_the_reason_of_a_case_that_has_run() {
         reason: "needs a movable clock".to_owned(),
     };
     file.expect("file/b", expected, None);
-    update(
-        &mut file,
-        &[run("file/b", Verdict::Unsupported)],
-        &[],
-        "lb-r1",
-        "",
-    );
+    update(&mut file, run("file/b", Verdict::Unsupported));
     let reason = &file.expectations["file/b"].reason;
     assert_eq!(reason, "UnknownOperationException");
 }
 
 #[test]
 fn a_run_without_a_verdict_keeps_the_entry_of_a_changed_case() {
-    let (mut file, mut cases) = (Expectations::default(), [case("a/b")]);
-    update(
-        &mut file,
-        &[run("a/b", Verdict::Pass)],
-        &cases,
-        "lb-r1",
-        "2026-01-01",
-    );
+    let mut file = Expectations::default();
+    update(&mut file, run("a/b", Verdict::Pass));
     let before = file.clone();
+    let mut cases = [case("a/b")];
     cases[0].source["steps"][0]["call"] = "ListBackups".into();
-    update(
-        &mut file,
-        &[run("a/b", Verdict::Pending)],
-        &cases,
-        "lb-r1",
-        "2026-01-02",
-    );
+    let runs = [run("a/b", Verdict::Pending)];
+    file.record(&runs, &cases, &Case::ids(&cases), "lb-r1", "2026-01-02");
     assert_eq!(file, before);
 }
