@@ -13,7 +13,5 @@ pub(crate) use expectation_file::ExpectationFile;
 pub(crate) use parallel::judge_on_two_servers;
 pub use promises::{Promise, Sampled};
 pub use selection::Selection;
-pub(crate) use selection::{
-    add_case_file, add_case_file_as, case_file_id, filter_matches, find_case,
-};
+pub(crate) use selection::{add_case_file, case_file_id, filter_matches, find_case};
 pub use smoke::SmokeProfile;

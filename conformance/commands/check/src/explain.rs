@@ -23,6 +23,7 @@ use lookback_cases::case::{Case, TableSpec};
 use lookback_cases::corpus::Corpus;
 use lookback_cases::program::{Action, flattened};
 use lookback_cases::run::{generated_objects, relies_on_transient_status};
+use lookback_command::CommandError;
 use serde_json::{Map, Value};
 
 use crate::check::{add_case_file, case_file_id, find_case};
@@ -64,25 +65,19 @@ pub(crate) fn script_by_name(
     case_files: &[PathBuf],
     endpoint: Option<&str>,
     is_verbose: bool,
-) -> Result<String, lookback_command::CommandError> {
+) -> Result<String, CommandError> {
     let (mut id, path) = (id_or_file.to_owned(), Path::new(id_or_file));
     let mut file = case_files
         .iter()
         .map(PathBuf::as_path)
         .find(|file| case_file_id(file) == id);
     if find_case(&corpus.cases, &id).is_err() && (path.is_file() || id.ends_with(".json")) {
-        id = add_case_file(corpus, path)?
-            .into_iter()
-            .next()
-            .unwrap_or(id);
+        let ids = add_case_file(corpus, path, &case_file_id(path))?;
+        id = ids.into_iter().next().unwrap_or(id);
         file = Some(path);
     }
-    Ok(script_of_case_in(
-        file,
-        find_case(&corpus.cases, &id)?,
-        endpoint,
-        is_verbose,
-    ))
+    let case = find_case(&corpus.cases, &id)?;
+    Ok(script_of_case_in(file, case, endpoint, is_verbose))
 }
 
 /// `file` is the user's file that has the case, if it is not in the catalogue.
@@ -107,30 +102,11 @@ fn script_of_case_in(
     let default = quote(endpoint.unwrap_or("http://127.0.0.1:8000"));
     let faults = Vec::from_iter(case.faults());
     if case.has_generated_data() || !faults.is_empty() {
-        let why = match faults.is_empty() {
-            true => "The generated data of this case is too large for the AWS CLI",
-            false => "The AWS CLI cannot inject the faults of this case",
-        };
-        script.comment(&format!(
-            "{why}, so this script runs Lookback.\n\
-             If the case fails, give the script `--pytest DIR`, which writes a short standalone test. Its steps:"
-        ));
-        for step in case.written_steps() {
-            script.comment(&format!("  {step}"));
-        }
+        write_outline(&mut script, case, !faults.is_empty());
         write_generated_objects(&mut script, case, is_verbose);
         script.line(&format!("endpoint=${{ENDPOINT:-{default}}}"));
-        let selection = match file {
-            Some(file) => format!("--case-file {}", quote(&file.to_string_lossy())),
-            None => format!("--case {}", quote(&case.id)),
-        };
-        let service = match faults.iter().any(|it| it.shutdown().is_some()) {
-            true => {
-                "--start-cmd \"${START_CMD:?set it to the command that starts the service}\" --persistent"
-            }
-            false => "--endpoint \"$endpoint\"",
-        };
-        script.line(&format!("lookback check {service} {selection} \"$@\""));
+        let has_restarts = faults.iter().any(|it| it.shutdown().is_some());
+        script.line(&check_command(case, file, has_restarts));
         return script.text();
     }
     let body = body(case);
@@ -145,15 +121,48 @@ fn script_of_case_in(
     script.text()
 }
 
+/// Says why a script runs Lookback instead of the AWS CLI, and lists the steps of its case.
+fn write_outline(script: &mut ShellScript, case: &Case, has_faults: bool) {
+    let why = match has_faults {
+        true => "The AWS CLI cannot inject the faults of this case",
+        false => "The generated data of this case is too large for the AWS CLI",
+    };
+    script.comment(&format!(
+        "{why}, so this script runs Lookback.\n\
+         If the case fails, give the script `--pytest DIR`, which writes a short standalone test. Its steps:"
+    ));
+    for step in case.written_steps() {
+        script.comment(&format!("  {step}"));
+    }
+}
+
+fn check_command(case: &Case, file: Option<&Path>, has_restarts: bool) -> String {
+    let selection = match file {
+        Some(file) => format!("--case-file {}", quote(&file.to_string_lossy())),
+        None => format!("--case {}", quote(&case.id)),
+    };
+    let service = match has_restarts {
+        true => {
+            "--start-cmd \"${START_CMD:?set it to the command that starts the service}\" --persistent"
+        }
+        false => "--endpoint \"$endpoint\"",
+    };
+    format!("lookback check {service} {selection} \"$@\"")
+}
+
 /// The case with its generated data spelled out, if a shell can hold that.
 fn without_generated_data(case: &Case, is_own: bool) -> Option<Case> {
     /// Linux limits one argument to 128 KiB.
     const REQUEST_BYTES_MAX: usize = 100 << 10;
     const BULK_BYTES_MAX: usize = 512 << 10;
     // The bulk data of the catalogue is always too large.
-    (case.has_generated_data() && (is_own || !case.has_bulk_data())).then_some(())?;
+    if !case.has_generated_data() || (case.has_bulk_data() && !is_own) {
+        return None;
+    }
     let plain = lookback_reproduce::spelled_out(case)?;
-    (!case.has_bulk_data() || plain.file().to_string().len() <= BULK_BYTES_MAX).then_some(())?;
+    if case.has_bulk_data() && plain.file().to_string().len() > BULK_BYTES_MAX {
+        return None;
+    }
     let fits = |step: &Action| match step {
         Action::Call(call) => call.input.to_string().len() <= REQUEST_BYTES_MAX,
         Action::Put(put) => {

@@ -45,7 +45,6 @@ pub use lookback_cases::run::TargetReport;
 pub use outcome::Outcome;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-pub use {CaseReport as JudgedCase, Report as Judged};
 
 /// Separates the profile from the tier in [`Report::profile`].
 const TIER_SEPARATOR: &str = ", tier ";
@@ -109,9 +108,8 @@ pub struct RunInfo {
 impl Report {
     /// Records that the soak test which this level requires has passed.
     pub(crate) fn record_passed_soak(&mut self, level: levels::Level) {
-        let found = self.levels.iter_mut().find(|it| it.name == level.name);
-        if let Some(level) = found {
-            level.needs_soak = false;
+        if let Some(own) = self.levels.iter_mut().find(|it| it.name == level.name) {
+            own.needs_soak = false;
         }
     }
 
@@ -126,12 +124,6 @@ impl Report {
         parts
             .and_then(|(_, tier)| tier.parse().ok())
             .unwrap_or_default()
-    }
-
-    #[must_use]
-    pub fn edited(mut self, edit: impl FnOnce(&mut Self)) -> Self {
-        edit(&mut self);
-        self
     }
 
     /// Ignores differences that are less severe than the policy requires, except for conformance levels.
@@ -229,14 +221,11 @@ fn case_report(
         Weight::Weak if !strength.is_weak() && run.failure.is_some() => Strength::Ambiguous,
         _ => strength,
     };
-    let clause_id = &clause_id.to_owned();
     let clause = corpus.clauses.get(clause_id);
     Some(CaseReport {
         title: case.title.clone(),
-        clause: clause_id.clone(),
-        statement: clause
-            .map(|clause| clause.statement.clone())
-            .unwrap_or_default(),
+        clause: clause_id.to_owned(),
+        statement: clause.map(|it| it.statement.clone()).unwrap_or_default(),
         strength,
         evidence: evidence::citation_lines(corpus, clause_id, &case.records),
         standing,

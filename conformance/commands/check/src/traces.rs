@@ -3,11 +3,9 @@
 //! A trace is a saved history. `corpus/traces/NAME.jsonl` is one, and
 //! `corpus/traces/NAME.verdict.json` its [`ExpectedVerdict`].
 
+use lookback_cases::corpus::{CorpusError, Source};
 use lookback_checker::history;
 use lookback_checker::judged::ExpectedVerdict;
-
-#[allow(deprecated)]
-use lookback_cases::corpus::{CorpusError, Source};
 
 /// The result of rechecking one history.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,47 +79,42 @@ mod tests {
     use super::*;
 
     /// A temporary corpus with one empty history and this verdict file.
-    fn source(name: &str, verdict: &str) -> (std::path::PathBuf, Source) {
-        let root =
-            std::env::temp_dir().join(format!("lookback-traces-{name}-{}", std::process::id()));
+    fn source(verdict: &str) -> (tempfile::TempDir, Source) {
+        let temporary = tempfile::tempdir().unwrap();
+        let root = temporary.path();
         for folder in ["cases", "traces"] {
             std::fs::create_dir_all(root.join(folder)).unwrap();
         }
         let history = "{\"history\":{\"version\":1}}\n{\"end\":{\"at_us\":7}}\n";
         std::fs::write(root.join("traces/a.jsonl"), history).unwrap();
         std::fs::write(root.join("traces/a.verdict.json"), verdict).unwrap();
-        let source = Source::find(Some(&root)).unwrap();
-        (root, source)
+        let source = Source::find(Some(root)).unwrap();
+        (temporary, source)
     }
 
     #[test]
     fn a_changed_verdict_is_reported() {
         let expected =
             r#"{"about":"","contract":"dynamodb","outcome":"violation","rules":["item-order"]}"#;
-        let (root, source) = source("changed", expected);
+        let (_root, source) = source(expected);
         let results = replay(&source).unwrap();
         assert!(!all_as_before(&results));
         insta::assert_snapshot!(text(&results), @r"
         self-test of Lookback, not of the service: 0 of 1 stored histories get their known verdict
           a: is pass, and was violation (item-order)
         ");
-        std::fs::remove_dir_all(root).unwrap();
     }
 
     #[test]
     fn a_verdict_without_a_history_is_an_error() {
-        let (root, source) = source(
-            "alone",
-            r#"{"about":"","contract":"dynamodb","outcome":"pass"}"#,
-        );
+        let (root, source) = source(r#"{"about":"","contract":"dynamodb","outcome":"pass"}"#);
         assert!(all_as_before(&replay(&source).unwrap()));
-        std::fs::remove_file(root.join("traces/a.jsonl")).unwrap();
+        std::fs::remove_file(root.path().join("traces/a.jsonl")).unwrap();
         let error = replay(&source).unwrap_err().to_string();
         assert!(
             error.contains("a.jsonl") && error.contains("the history is not"),
             "{error}"
         );
-        std::fs::remove_dir_all(root).unwrap();
     }
 
     #[test]

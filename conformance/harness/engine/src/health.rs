@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, Once, OnceLock};
 
+use lookback_cases::finding::Findings;
 use lookback_cases::json::Json;
 use lookback_cases::program::Program;
 use lookback_cases::run::{Answer, CaseResult, Options, PRINTED_LINES_MAX, TargetLost, Verdict};
@@ -16,6 +17,9 @@ use serde_json::json;
 use tokio::sync::OnceCell;
 
 use crate::lock;
+
+/// A probe that times out more often than this shows that the target is broken.
+const PROBE_TIMEOUTS_MAX: u32 = 2;
 
 /// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a resource without
 /// a name.
@@ -91,28 +95,34 @@ impl Health {
         self.instance.as_ref().is_some_and(|it| it.has_ended())
     }
 
-    /// Tells a failure of a restart of its service, and takes from it the output that may be about other cases.
+    /// Notes on a failure that the service was restarted during its case, and removes from it the output of the service that may be
+    /// about other cases.
     pub fn review_output(&self, run: &mut CaseResult) {
         let Some(instance) = &self.instance else {
             return;
         };
-        let restart = instance
-            .take_first_restart()
-            .filter(|_| run.failure.is_some());
-        if let Some(operation) = &restart {
+        let restart = instance.take_first_restart();
+        if let Some(operation) = &restart
+            && run.failure.is_some()
+            && run.reason.is_none()
+        {
             let why = format!("--persistent has restarted the service, first before {operation}");
-            if run.reason.is_none() {
-                run.add_note(&why);
-            }
+            run.add_note(&why);
+        }
+        // The finding of an outage has the last output of the process.
+        if run.trail.outage.is_some() {
+            return;
         }
         // On a real clock, cases share the process, and so most of its output is about others.
         let is_own = instance.describe().movable_clock || run.is_server_error();
-        let mut findings = run.failure.iter_mut().flat_map(|it| &mut it.0);
-        if run.trail.outage.is_some() {
-            // Its finding has the last output of the process.
-        } else if !is_own {
-            findings.for_each(|it| it.printed.clear());
-        } else if let Some(first) = findings.next().filter(|_| restart.is_some()) {
+        let Some(Findings(findings)) = &mut run.failure else {
+            return;
+        };
+        if !is_own {
+            findings.iter_mut().for_each(|it| it.printed.clear());
+        } else if restart.is_some()
+            && let Some(first) = findings.first_mut()
+        {
             // A new process has an output of its own, which begins with how it has read its files.
             first.printed = instance.remarks(0, PRINTED_LINES_MAX);
         }
@@ -275,7 +285,7 @@ impl Health {
                 if self.has_process_ended() {
                     return Some("its process has ended".to_owned());
                 }
-                if timeouts > 2 || !backoff.reconnects().await {
+                if timeouts > PROBE_TIMEOUTS_MAX || !backoff.reconnects().await {
                     return Some(format!("{} gets {got}", request.operation));
                 }
             }

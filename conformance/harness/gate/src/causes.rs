@@ -1,4 +1,7 @@
-//! The gate of a random run. A *cause* names a kind of defect without ids, times or values, so that it recurs in another run.
+//! Ends a run whose work is random, such as that of `explore` or `soak`: prints which causes were not expected, writes them as JUnit,
+//! and updates the file of expectations.
+//!
+//! A *cause* names a kind of defect without ids, times or values, so that it recurs in another run.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -168,9 +171,8 @@ impl<'a> Gate<'a> {
                 self.add("run", "outcome", Status::Passed, "");
             }
             // Earlier results would hide the error.
-            let has_results =
-                [Status::Unexpected, Status::NotJudged].map(|it| self.names(it).count());
-            if ended.is_err() && has_results != [0, 0] {
+            let is_bad = |it: &Test| matches!(it.status, Status::Unexpected | Status::NotJudged);
+            if ended.is_err() && self.tests.iter().any(is_bad) {
                 self.add("run", "outcome", Status::NotJudged, &result);
             }
             let took_s = self.started.elapsed().as_secs_f64();
@@ -222,27 +224,25 @@ impl<'a> Gate<'a> {
             return Ok(());
         };
         let is_complete = !self.is_incomplete && !matches!(status, EXIT_ERROR | INTERRUPTED);
-        match self.update.as_ref().filter(|_| is_complete) {
-            Some((text, count)) => {
-                let changed = |why: &dyn std::fmt::Display| {
-                    CommandError(format!(
-                        "{} has changed during the run, and is left as it is: {why}",
-                        path.display()
-                    ))
-                };
-                update(path, || {
-                    let current = path.exists().then(|| read(path)).transpose();
-                    let current = current.map_err(|error| changed(&error))?;
-                    merged(self.text_at_start.as_deref(), text, current.as_deref())
-                        .map_err(|error| changed(&error))
-                })?;
-                print(&(files::updated(&path.display(), *count, "cause") + "\n"));
-            }
-            None => print(&format!(
-                "{} is unchanged, because the run is incomplete\n",
-                path.display()
-            )),
-        }
+        let file = path.display();
+        let Some((text, count)) = self.update.as_ref().filter(|_| is_complete) else {
+            print(&format!(
+                "{file} is unchanged, because the run is incomplete\n"
+            ));
+            return Ok(());
+        };
+        let changed = |why: &dyn std::fmt::Display| {
+            CommandError(format!(
+                "{file} has changed during the run, and is left as it is: {why}"
+            ))
+        };
+        update(path, || {
+            let current = path.exists().then(|| read(path)).transpose();
+            let current = current.map_err(|error| changed(&error))?;
+            merged(self.text_at_start.as_deref(), text, current.as_deref())
+                .map_err(|error| changed(&error))
+        })?;
+        print(&(files::updated(&file, *count, "cause") + "\n"));
         Ok(())
     }
 }

@@ -1,6 +1,6 @@
 //! Chooses the cases of a run.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::{Corpus, CorpusError};
@@ -16,7 +16,6 @@ const NO_MATCH: &str = "no case matches; `lookback cases` lists them";
 
 /// The criteria that a case must meet to be run. The default selects every case.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Selection {
     /// Case ids; empty for any.
     pub ids: Vec<String>,
@@ -65,12 +64,13 @@ impl Selection {
 
     /// Whether a case meets the criteria.
     pub fn includes(&self, case: &Case) -> bool {
-        (self.ids.is_empty() || self.ids.contains(&case.id))
-            && self.level.is_none_or(|level| {
-                Level::of(case).is_some_and(|it| {
-                    it == level || (self.has_lower_levels && level.builds_on(it.name))
-                })
+        let is_of_level = |asked: Level| {
+            Level::of(case).is_some_and(|own| {
+                own == asked || (self.has_lower_levels && asked.builds_on(own.name))
             })
+        };
+        (self.ids.is_empty() || self.ids.contains(&case.id))
+            && self.level.is_none_or(is_of_level)
             && self.smoke.as_ref().is_none_or(|it| it.includes(case))
             && self.gate.as_ref().is_none_or(|it| it.gate_includes(case))
             && (!self.is_of_promises || Promise::is_sampled(&case.id))
@@ -111,16 +111,11 @@ impl Selection {
     }
 }
 
-/// Adds the cases of a user's file to the corpus, and returns their ids.
+/// Adds the cases of a user's file to the corpus under `id`, and returns their ids.
 ///
 /// # Errors
 /// The file is unreadable or invalid.
-pub fn add_case_file(corpus: &mut Corpus, path: &Path) -> Result<Vec<String>, CommandError> {
-    add_case_file_as(corpus, path, &case_file_id(path))
-}
-
-/// Like [`add_case_file`], under another id than [`case_file_id`].
-pub fn add_case_file_as(
+pub fn add_case_file(
     corpus: &mut Corpus,
     path: &Path,
     id: &str,

@@ -18,14 +18,7 @@ pub const EXAMPLES: &str = "Examples:
 
 /// The name of a path, and that of its feature in `--lacks`.
 fn names(path: RecoveryPath) -> PossibleValue {
-    PossibleValue::new(path.name()).alias(match path {
-        RecoveryPath::Backup => "backups",
-        RecoveryPath::SystemBackup => "system-backups",
-        RecoveryPath::PointInTime => "pitr",
-        RecoveryPath::Export => "exports",
-        RecoveryPath::Incremental => "incremental-exports",
-        RecoveryPath::Import => "imports",
-    })
+    PossibleValue::new(path.name()).alias(path.subject().feature)
 }
 
 pub(super) fn path_names() -> [PossibleValue; RecoveryPath::ALL.len()] {
@@ -50,23 +43,17 @@ pub fn run(args: &CasesArgs) -> Result<(), CommandError> {
     if let Some(name) = &args.path {
         return print_path(name, args.corpus.as_deref());
     }
-    let mut selection = Selection::default();
-    selection.filters.clone_from(&args.filters);
+    let selection = Selection {
+        filters: args.filters.clone(),
+        ..Selection::default()
+    };
     let source = lookback_cases::corpus::Source::find(args.corpus.as_deref())?;
     let corpus = Corpus::load_selected(&source, &|id| selection.passes_filters(id))?;
-    let chosen: Vec<_> = corpus
-        .cases
-        .iter()
-        .filter(|case| selection.includes(case))
-        .collect();
+    let chosen = Vec::from_iter(corpus.cases.iter().filter(|it| selection.includes(it)));
     for filter in selection.unused_filters(&chosen) {
         lookback_command::warn(&format!("{filter} matches no case"));
     }
-    let width = chosen
-        .iter()
-        .map(|case| case.id.len())
-        .max()
-        .unwrap_or_default();
+    let width = chosen.iter().map(|it| it.id.len()).max().unwrap_or(0);
     let lines: String = chosen
         .iter()
         .map(|case| format!("{:width$}  {:18}  {}\n", case.id, case.clause(), case.title))

@@ -59,7 +59,7 @@ impl CheckArgs {
         match self.profile {
             // The runner says why it leaves out a case that waits too long.
             Profile::Promises => true,
-            // There a restore alone takes minutes, and without such waits three paths would not be judged.
+            // On AWS a restore alone takes minutes, and without such waits three paths would not be judged.
             _ if self.aws.aws
                 && self.is_smoke()
                 && case.kind().is_fixed()
@@ -115,19 +115,20 @@ pub(super) fn left_out_by_smoke(
         .iter()
         .filter(|it| whole.passes_filters(&it.id));
     let outside_count = corpus.cases.iter().filter(is_left_out).count() + unloaded.count();
-    let parts = [
-        (outside_count, "(errors, settings, real timers, more data)"),
-        (
-            spared_count.saturating_sub(replaced_count),
-            "of paths that were already wrong",
-        ),
-    ];
-    let parts = parts.iter().filter(|(count, _)| *count > 0);
-    match Vec::from_iter(parts.map(|(count, what)| format!("{} {what}", counted(*count, "case")))) {
-        parts if parts.is_empty() => String::new(),
-        parts => format!(
-            "smoke left out {}: run most with --profile quick, all with --profile full\n",
-            parts.join(" and ")
-        ),
+    let mut parts = Vec::new();
+    if outside_count > 0 {
+        let cases = counted(outside_count, "case");
+        parts.push(format!(
+            "{cases} (errors, settings, real timers, more data)"
+        ));
     }
+    if let count @ 1.. = spared_count.saturating_sub(replaced_count) {
+        let cases = counted(count, "case");
+        parts.push(format!("{cases} of paths that were already wrong"));
+    }
+    if parts.is_empty() {
+        return String::new();
+    }
+    let parts = parts.join(" and ");
+    format!("smoke left out {parts}: run most with --profile quick, all with --profile full\n")
 }

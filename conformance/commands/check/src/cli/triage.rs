@@ -51,11 +51,7 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
         found.map(|it| it.unwrap_or_else(|| Expectations::empty(&args.expectations, name)))
     };
     let expectations = read_expectations()?;
-    let mut unexpected = Vec::from_iter(&report.cases);
-    unexpected.retain(|case| {
-        let is_listed = expectations.expects(&case.id, case.verdict, whole_failure(&file, case));
-        case.standing == Standing::Unexpected && !is_listed
-    });
+    let unexpected = unlisted(&file, &expectations);
     let mut answers = std::io::stdin().lock().lines();
     let mut unresolved = unexpected.len();
     let mut groups = causes::for_triage(&unexpected);
@@ -90,15 +86,7 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
             answer if case.verdict == Verdict::Pass && !matches!(answer, "y" | "yes") => continue,
             reason => {
                 lookback_command::update(&args.expectations, || {
-                    let mut expectations = read_expectations()?;
-                    for case in &cases {
-                        let expected = Expected {
-                            verdict: case.verdict,
-                            reason: reason.to_owned(),
-                        };
-                        expectations.expect(&case.id, expected, whole_failure(&file, case));
-                    }
-                    Ok(expectations.text())
+                    Ok(with_known(read_expectations()?, &file, &cases, reason).text())
                 })?;
                 unresolved -= cases.len();
             }
@@ -128,4 +116,29 @@ fn prompt(verdict: Verdict, case_count: usize) -> String {
 /// The findings of a case, unless its report is so old that it may not have all of them.
 fn whole_failure<'c>(file: &ReportFile, case: &'c CaseReport) -> Option<&'c Findings> {
     case.failure.as_ref().filter(|_| file.is_complete)
+}
+
+/// The cases with an unexpected verdict that the expectations do not list yet.
+fn unlisted<'f>(file: &'f ReportFile, expectations: &Expectations) -> Vec<&'f CaseReport> {
+    let cases = file.report.cases.iter().filter(|case| {
+        case.standing == Standing::Unexpected
+            && !expectations.expects(&case.id, case.verdict, whole_failure(file, case))
+    });
+    cases.collect()
+}
+
+fn with_known(
+    mut expectations: Expectations,
+    file: &ReportFile,
+    cases: &[&CaseReport],
+    reason: &str,
+) -> Expectations {
+    for case in cases {
+        let expected = Expected {
+            verdict: case.verdict,
+            reason: reason.to_owned(),
+        };
+        expectations.expect(&case.id, expected, whole_failure(file, case));
+    }
+    expectations
 }

@@ -83,47 +83,23 @@ pub fn render_summary(
         figures.divergence * 100.0,
         figures.coverage * 100.0
     );
-    let levels: Vec<_> = report.levels.iter().filter(|it| it.is_measured()).collect();
-    if !levels.is_empty() {
-        text.push_str("| level | |\n| --- | --- |\n");
-        for level in levels {
-            text.push_str(&format!("| {} | {} |\n", level.name, level.distance()));
-        }
-        text.push('\n');
-    }
+    text += &table_of_levels(report);
     // What got worse comes before the known defects.
-    let causes = match unexpected.is_empty() {
+    text += &fix_first(&match unexpected.is_empty() {
         true => causes::of(&report.cases),
         false => causes::group_by(unexpected.iter().copied(), CaseReport::new_findings),
-    };
-    if !causes.is_empty() {
-        text.push_str("**Fix first**\n\n");
-        for cause in causes.iter().take(CAUSES_MAX) {
-            let title = shortened(&cause.title, CASE_CHARS_MAX).replace(['`', '\n'], " ");
-            text.push_str(&format!(
-                "1. {}: `{title}` ({})\n",
-                cause.tier.word(),
-                cause.count_summary()
-            ));
-        }
-        text.push('\n');
-    }
+    });
     if let Some(changes) = changes {
         text.push_str(&baseline_changes(changes, report));
     }
     if !repairs.is_empty() {
-        text.push_str(&format!(
-            "**Repaired:** {}\n\n",
-            super::terminal::repairs(&repairs)
-        ));
+        text += &format!("**Repaired:** {}\n\n", super::terminal::repairs(&repairs));
     }
     for (index, case) in unexpected.iter().enumerate() {
         let details = details(case);
         if text.len() + details.len() > SUMMARY_BYTES_MAX {
             let omitted = unexpected.len() - index;
-            text.push_str(&format!(
-                "And {omitted} more, in the report of `--json`.\n\n"
-            ));
+            text += &format!("And {omitted} more, in the report of `--json`.\n\n");
             break;
         }
         text.push_str(&details);
@@ -131,38 +107,53 @@ pub fn render_summary(
     sanitised(&text)
 }
 
-fn baseline_changes(changes: &[CaseChange], now: &Report) -> String {
-    let mut text = String::new();
-    let mut list = |name: &str, listed: Vec<&CaseChange>| {
-        if !listed.is_empty() {
-            text.push_str(&format!("**{name}: {}**\n\n", listed.len()));
-            for change in listed.iter().take(CHANGES_MAX) {
-                text.push_str(&format!(
-                    "- `{}` {}\n",
-                    change.id,
-                    escape_html(&change.title)
-                ));
-            }
-            if let Some(more @ 1..) = listed.len().checked_sub(CHANGES_MAX) {
-                text.push_str(&format!("- and {more} more\n"));
-            }
-            text.push('\n');
-        }
-    };
-    let [regressions, new_passes] = worse_and_gained(changes, now);
-    list("Worse since the baseline", regressions);
-    list("Pass now", new_passes);
-    match text.is_empty() {
-        true => "No case got worse or passes now, compared with the baseline.\n\n".to_owned(),
-        false => text,
+fn table_of_levels(report: &Report) -> String {
+    let levels = report.levels.iter().filter(|it| it.is_measured());
+    let rows = String::from_iter(levels.map(|it| format!("| {} | {} |\n", it.name, it.distance())));
+    if rows.is_empty() {
+        return rows;
     }
+    format!("| level | |\n| --- | --- |\n{rows}\n")
+}
+
+fn fix_first(causes: &[causes::Cause]) -> String {
+    if causes.is_empty() {
+        return String::new();
+    }
+    let mut text = "**Fix first**\n\n".to_owned();
+    for cause in causes.iter().take(CAUSES_MAX) {
+        let title = shortened(&cause.title, CASE_CHARS_MAX).replace(['`', '\n'], " ");
+        let tier = cause.tier.word();
+        text += &format!("1. {tier}: `{title}` ({})\n", cause.count_summary());
+    }
+    text + "\n"
+}
+
+fn baseline_changes(changes: &[CaseChange], now: &Report) -> String {
+    let [regressions, new_passes] = worse_and_gained(changes, now);
+    if regressions.is_empty() && new_passes.is_empty() {
+        return "No case got worse or passes now, compared with the baseline.\n\n".to_owned();
+    }
+    list("Worse since the baseline", &regressions) + &list("Pass now", &new_passes)
+}
+
+fn list(heading: &str, changes: &[&CaseChange]) -> String {
+    if changes.is_empty() {
+        return String::new();
+    }
+    let mut text = format!("**{heading}: {}**\n\n", changes.len());
+    for change in changes.iter().take(CHANGES_MAX) {
+        text += &format!("- `{}` {}\n", change.id, escape_html(&change.title));
+    }
+    if let more @ 1.. = changes.len().saturating_sub(CHANGES_MAX) {
+        text += &format!("- and {more} more\n");
+    }
+    text + "\n"
 }
 
 fn details(case: &CaseReport) -> String {
-    let (title, story) = (
-        escape_html(&case.title),
-        explanation(case).replace("```", "'''"),
-    );
+    let title = escape_html(&case.title);
+    let story = explanation(case).replace("```", "'''");
     let summary = format!("<b>{}</b> {}: {title}", verdict_label(case), case.id);
     format!("<details><summary>{summary}</summary>\n\n```text\n{story}```\n\n</details>\n\n")
 }

@@ -46,6 +46,26 @@ impl Figures {
         Self::count(cases.into_iter().map(|case| (case.verdict, case.is_weak())))
     }
 
+    /// The name of each verdict with its count, in the order of a report.
+    pub(super) fn by_verdict(&self) -> [(&'static str, usize); 7] {
+        [
+            ("pass", self.pass),
+            ("fail", self.fail),
+            ("weak fail", self.fail_weak),
+            ("unsupported", self.unsupported),
+            ("indeterminate", self.indeterminate),
+            ("unspecified", self.unspecified),
+            ("pending", self.pending),
+        ]
+    }
+
+    /// The counts of the verdicts that occur in `whole`, which are the columns of a table.
+    pub(super) fn cells(&self, whole: &Self) -> Vec<(&'static str, usize)> {
+        let cells = self.by_verdict().into_iter().zip(whole.by_verdict());
+        let occurring = cells.filter(|(_, (_, total))| *total > 0);
+        occurring.map(|(cell, _)| cell).collect()
+    }
+
     /// Counts verdicts, each with whether its evidence is weak.
     pub fn count(verdicts: impl Iterator<Item = (Verdict, bool)>) -> Self {
         let mut figures = Self::default();

@@ -205,11 +205,11 @@ impl LevelReport {
                 needs_soak: level.soak,
                 ..Self::default()
             };
-            for case in corpus
+            let own = corpus
                 .cases
                 .iter()
-                .filter(|case| Level::of(case) == Some(level) && !is_replaced(&case.id))
-            {
+                .filter(|it| Level::of(it) == Some(level));
+            for case in own.filter(|it| !is_replaced(&it.id)) {
                 match level.verdict(case, results_by_id.get(case.id.as_str()).copied()) {
                     None => continue,
                     Some(Verdict::Pass) => report.passed += 1,
@@ -257,17 +257,12 @@ pub fn badge(levels: &[LevelReport]) -> String {
     let measured = levels.iter().filter(|level| level.is_measured());
     let measured = measured.filter(|level| !awaits_soak(level)).count();
     let any_case_failed = levels.iter().any(|level| level.failed > 0);
-    let color = match reached.len() {
-        0 if any_case_failed => "red",
-        0 => "lightgrey",
-        count if count < measured => "yellow",
-        _ => "brightgreen",
-    };
-    let message = match reached.len() {
-        0 if any_case_failed => "no level reached".to_owned(),
+    let (color, message) = match reached.len() {
+        0 if any_case_failed => ("red", "no level reached".to_owned()),
         // Omitted cases are not the service's fault.
-        0 => "no level run in full".to_owned(),
-        _ => reached.join(", "),
+        0 => ("lightgrey", "no level run in full".to_owned()),
+        count if count < measured => ("yellow", reached.join(", ")),
+        _ => ("brightgreen", reached.join(", ")),
     };
     let badge = serde_json::json!({
         "schemaVersion": 1, "label": "lookback", "message": message, "color": color,
@@ -295,30 +290,18 @@ mod tests {
 
     #[test]
     fn a_level_is_reached_when_all_its_cases_pass() {
-        let progress = |level: LevelReport| (level.is_reached(), level.distance());
-        let not_reached = |text: &str| (false, text.to_owned());
-        assert_eq!(
-            progress(level("restores", 0, 0, 0)),
-            not_reached("not measured")
-        );
-        assert_eq!(
-            progress(level("restores", 9, 0, 0)),
-            not_reached("not measured")
-        );
-        assert_eq!(
-            progress(level("restores", 9, 8, 0)),
-            not_reached("1 not attempted")
-        );
-        assert_eq!(progress(level("restores", 9, 7, 2)), not_reached("2 fail"));
-        let with_failures_and_omissions = level("restores", 9, 6, 2);
-        assert_eq!(
-            progress(with_failures_and_omissions),
-            not_reached("2 fail, 1 not attempted")
-        );
-        assert_eq!(
-            progress(level("restores", 9, 9, 0)),
-            (true, "reached".to_owned())
-        );
+        for (cases, passed, failed, distance) in [
+            (0, 0, 0, "not measured"),
+            (9, 0, 0, "not measured"),
+            (9, 8, 0, "1 not attempted"),
+            (9, 7, 2, "2 fail"),
+            (9, 6, 2, "2 fail, 1 not attempted"),
+            (9, 9, 0, "reached"),
+        ] {
+            let level = level("restores", cases, passed, failed);
+            assert_eq!(level.distance(), distance);
+            assert_eq!(level.is_reached(), distance == "reached");
+        }
     }
 
     #[test]

@@ -150,20 +150,6 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> Row {
             shown => counted.push((sampled, shown)),
         }
     }
-    let choices = |is_reason: bool| {
-        let choices = promise.sample.iter().filter_map(|sampled| {
-            let question = sampled
-                .asks
-                .as_ref()
-                .filter(|it| it.is_reason == is_reason)?;
-            match run_of(report, sampled)?.verdict {
-                Verdict::Pass => Some(question.pass.as_str()),
-                Verdict::Unspecified => Some(question.unspecified.as_str()),
-                _ => None,
-            }
-        });
-        Vec::from_iter(choices)
-    };
     // A short case may only count its wrong items, where the ordinary history says what they have in common.
     let cause = counted.iter().find_map(|(sampled, shown)| match shown {
         PromiseSign::Broken(how) if !how.is_count && sampled.when.is_none() => {
@@ -184,7 +170,8 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> Row {
         }
         Some((_, PromiseSign::NotOffered(why))) => (Answer::NotOffered, Some(why), None),
         Some((_, PromiseSign::Kept)) => {
-            (Answer::Kept, choices(true).pop().map(str::to_owned), None)
+            let choice = choices(report, promise, true).pop();
+            (Answer::Kept, choice.map(str::to_owned), None)
         }
         None => (Answer::NotJudged, None, None),
     };
@@ -199,9 +186,23 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> Row {
         reason,
         case,
         left_out,
-        seen: choices(false),
+        seen: choices(report, promise, false),
         is_partly_kept: answer == Answer::NotJudged && case.is_none() && has_kept_part,
     }
+}
+
+/// What the service has chosen where a promise leaves it a choice: those that are the reason of its row, or else the others.
+fn choices(report: &Report, promise: &'static Promise, are_reasons: bool) -> Vec<&'static str> {
+    let choices = promise.sample.iter().filter_map(|sampled| {
+        let question = sampled.asks.as_ref()?;
+        match run_of(report, sampled)?.verdict {
+            _ if question.is_reason != are_reasons => None,
+            Verdict::Pass => Some(question.pass.as_str()),
+            Verdict::Unspecified => Some(question.unspecified.as_str()),
+            _ => None,
+        }
+    });
+    choices.collect()
 }
 
 fn run_of<'r>(report: &'r Report, sampled: &Sampled) -> Option<&'r CaseReport> {

@@ -132,19 +132,11 @@ pub(super) fn title(name: &str, versions: &[String]) -> String {
 
 fn cell(figures: &Figures) -> String {
     let mut parts = vec![format!("{}/{}", figures.pass, figures.specified)];
-    let others = [
-        (figures.fail, "fail"),
-        (figures.fail_weak, "weak fail"),
-        (figures.unsupported, "unsupported"),
-        (figures.indeterminate, "indeterminate"),
-        (figures.pending, "pending"),
-    ];
-    parts.extend(
-        others
-            .into_iter()
-            .filter(|(count, _)| *count > 0)
-            .map(|(count, label)| format!("{count} {label}")),
-    );
+    for (verdict, count) in figures.by_verdict() {
+        if count > 0 && !matches!(verdict, "pass" | "unspecified") {
+            parts.push(format!("{count} {verdict}"));
+        }
+    }
     parts.join(", ")
 }
 

@@ -50,20 +50,15 @@ pub fn of_run(
     corpus: &Corpus,
 ) -> String {
     let paths = Row::of_judged(corpus, report);
-    render(
-        report,
-        layout,
-        outcome,
-        [is_gate, names_cases],
-        Some(&paths),
-    )
+    render(report, layout, outcome, is_gate, names_cases, Some(&paths))
 }
 
 pub(super) fn render(
     report: &Report,
     layout: Layout,
     outcome: &Outcome,
-    [is_gate, names_cases]: [bool; 2],
+    is_gate: bool,
+    names_cases: bool,
     paths: Option<&Row>,
 ) -> String {
     let mut cases = causes::cases_in_fix_order(report);
@@ -90,14 +85,12 @@ pub(super) fn render(
         false => lines::wrapped(title, 6, layout.columns) + body,
     };
     if layout.verbose {
-        let in_full = |it: &CaseReport| {
-            entry(
-                &headline(it),
-                &case::render(it, SHOWN_CHARS_MAX, layout.columns),
-            ) + "\n"
-        };
+        let mut body = String::new();
+        for case in cases {
+            let details = case::render(case, SHOWN_CHARS_MAX, layout.columns);
+            body += &(entry(&headline(case), &details) + "\n");
+        }
         let table = sanitised(&format!("{}\n\n", table(report)));
-        let body = String::from_iter(cases.iter().map(|it| in_full(it)));
         return head + &body + &table + &foot;
     }
     let blocked_ids = paths.map(|it| it.blocked_ids(report)).unwrap_or_default();
@@ -159,42 +152,37 @@ pub fn of_case(case: &CaseReport, columns: Option<usize>) -> String {
 }
 
 /// The table of capabilities by verdict, within 80 columns. Verdicts that do not occur are omitted.
-pub fn table(report: &super::Report) -> Table {
-    let counts = |figures: &Figures| {
-        [
-            ("pass", figures.pass),
-            ("fail", figures.fail),
-            ("weak\nfail", figures.fail_weak),
-            ("unsup-\nported", figures.unsupported),
-            ("indeter-\nminate", figures.indeterminate),
-            ("unspec-\nified", figures.unspecified),
-            ("pending", figures.pending),
-        ]
+pub fn table(report: &Report) -> Table {
+    let totals = &report.figures;
+    let row = |name: &str, figures: &Figures| {
+        let mut row = vec![name.to_owned()];
+        for (_, count) in figures.cells(totals) {
+            // Zeros are blank, so that the other numbers stand out.
+            row.push(match count {
+                0 => String::new(),
+                _ => count.to_string(),
+            });
+        }
+        row.push(figures.cases.to_string());
+        row
     };
-    let is_shown = counts(&report.figures).map(|(_, count)| count > 0);
-    let row = |name: &str, cells: Vec<String>, last: String| {
-        let cells = cells.into_iter().zip(is_shown);
-        let cells = cells.filter_map(|(cell, is_shown)| is_shown.then_some(cell));
-        let name = std::iter::once(name.to_owned());
-        name.chain(cells).chain([last]).collect::<Vec<_>>()
-    };
-    // Zeros are blank, so that the other numbers stand out.
-    let format_count = |count: usize| match count {
-        0 => String::new(),
-        _ => count.to_string(),
-    };
-    let numbers = |name: &str, figures: &Figures| {
-        let cells = counts(figures).map(|(_, count)| format_count(count));
-        row(name, cells.into(), figures.cases.to_string())
-    };
+    let headings = totals
+        .cells(totals)
+        .into_iter()
+        .map(|(verdict, _)| match verdict {
+            "weak fail" => "weak\nfail",
+            "unsupported" => "unsup-\nported",
+            "indeterminate" => "indeter-\nminate",
+            "unspecified" => "unspec-\nified",
+            _ => verdict,
+        });
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
-    let names = counts(&report.figures).map(|(name, _)| name.to_owned());
-    table.set_header(row("group", names.into(), "cases".to_owned()));
+    table.set_header([vec!["group"], headings.collect(), vec!["cases"]].concat());
     for capability in &report.capabilities {
-        table.add_row(numbers(&capability.name, &capability.figures));
+        table.add_row(row(&capability.name, &capability.figures));
     }
-    table.add_row(numbers("all", &report.figures));
+    table.add_row(row("all", totals));
     for column in table.column_iter_mut().skip(1) {
         column.set_cell_alignment(CellAlignment::Right);
     }

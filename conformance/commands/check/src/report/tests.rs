@@ -9,9 +9,8 @@ use lookback_cases::pattern::Difference;
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_cases::stored::Failure;
 
-use super::{
-    Figures, Outcome, Report, RunInfo, TargetReport, changes, json, junit, table, terminal,
-};
+use super::changes::outcome_between;
+use super::{Figures, Outcome, Report, RunInfo, TargetReport, json, junit, table, terminal};
 
 /// A small corpus: seven cases, and two clauses, one with strong evidence and one with weak evidence.
 pub(super) fn corpus() -> Corpus {
@@ -126,11 +125,7 @@ fn printed(report: &Report, verbose: bool) -> String {
         ..Default::default()
     };
     let is_gate = report.cases.iter().any(|case| case.expected.is_some());
-    terminal::render(report, layout, &Outcome::of(report), [is_gate, false], None)
-}
-
-fn compared(before: &Report, now: &Report) -> Outcome {
-    changes::outcome_between(before, now)
+    terminal::render(report, layout, &Outcome::of(report), is_gate, false, None)
 }
 
 fn rules_with_known_failures() -> Rules {
@@ -229,7 +224,7 @@ fn a_comparison_that_finds_a_change_does_not_say_that_nothing_was_compared() {
         (Verdict::Pass, Verdict::Indeterminate, 3, true),
         (Verdict::Unsupported, Verdict::Unsupported, 3, false),
     ] {
-        let outcome = compared(&all(before), &all(now));
+        let outcome = outcome_between(&all(before), &all(now));
         let text = &outcome.text;
         assert_eq!(outcome.status, status, "{text}");
         assert_eq!(
@@ -255,9 +250,13 @@ fn a_comparison_does_not_succeed_if_a_pass_has_become_any_other_verdict() {
             Verdict::Indeterminate | Verdict::Unspecified | Verdict::Pending => 3,
         };
         let other = with_verdict(verdict);
-        assert_eq!(compared(&passed, &other).status, status, "{verdict:?}");
-        assert_eq!(compared(&other, &other).status, 0, "{verdict:?}");
-        assert_eq!(compared(&other, &passed).status, 0, "{verdict:?}");
+        assert_eq!(
+            outcome_between(&passed, &other).status,
+            status,
+            "{verdict:?}"
+        );
+        assert_eq!(outcome_between(&other, &other).status, 0, "{verdict:?}");
+        assert_eq!(outcome_between(&other, &passed).status, 0, "{verdict:?}");
     }
 }
 

@@ -22,8 +22,9 @@ use super::turns::{Badness, Turns};
 const RISK: f64 = 0.001;
 /// How many turns show a suspect to be real, once another one has settled the exit status.
 const LISTING_TURNS: usize = 2;
-/// How many turns a suspect gets for each time that it has shown: if it is grave, and otherwise.
-const TURNS_PER_SIGHTING: [usize; 2] = [8, 4];
+/// How many turns a suspect gets for each time that it has shown.
+const TURNS_PER_SIGHTING: usize = 4;
+const TURNS_PER_GRAVE_SIGHTING: usize = 8;
 /// How many suspects that recur only at times are repeated at once. Each needs dozens of turns, and a turn lasts as long as its
 /// slowest suspect.
 const INTERMITTENT_MAX: usize = 3;
@@ -83,11 +84,10 @@ impl Suspect {
     }
 
     fn has_had_its_turns(&self) -> bool {
-        let [if_grave, otherwise] = TURNS_PER_SIGHTING;
         let share = match (self.scope, self.charge, self.turns.wrong_on_baseline) {
             (Scope::WholeRun, ..) => 1,
-            (_, Charge::Grave, 0) => if_grave,
-            _ => otherwise,
+            (_, Charge::Grave, 0) => TURNS_PER_GRAVE_SIGHTING,
+            _ => TURNS_PER_SIGHTING,
         };
         self.turns.tried >= TURNS_MAX.min(share * (1 + self.turns.worse))
     }
@@ -147,10 +147,12 @@ impl<K: Ord + Clone> Trial<K> {
         let comes_first = |it: &Suspect| it.turns.worse == 0 || it.turns.wrong_on_baseline == 0;
         // A defect may be the reason why a verdict is missing.
         let has_defect = |suspects: &[(&K, &Suspect)]| {
-            suspects.iter().any(|it| it.1.charge != Charge::NoVerdict)
+            suspects
+                .iter()
+                .any(|(_, it)| it.charge != Charge::NoVerdict)
         };
-        let can_wait =
-            alone.iter().any(|it| comes_first(it.1)) || (has_defect(&alone) && !has_defect(&whole));
+        let can_wait = alone.iter().any(|(_, it)| comes_first(it))
+            || (has_defect(&alone) && !has_defect(&whole));
         if has_ended && !whole.is_empty() && !can_wait {
             return vec![Turn {
                 scope: Scope::WholeRun,
@@ -158,7 +160,9 @@ impl<K: Ord + Clone> Trial<K> {
             }];
         }
         let mut steady = alone.iter().filter(|(_, it)| it.turns.is_steady());
-        let lead = steady.find(|(_, it)| !self.is_settled(it)).map(|it| it.0);
+        let lead = steady
+            .find(|(_, it)| !self.is_settled(it))
+            .map(|(key, _)| *key);
         let wanted_count = |key: &K, it: &Suspect| match it.turns.is_steady() {
             true if Some(key) == lead => Turns::steady_count_for(it.risk()) - it.turns.worse,
             true => LISTING_TURNS.saturating_sub(it.turns.worse),
@@ -196,7 +200,8 @@ impl<K: Ord + Clone> Trial<K> {
             let count = self.counts.entry(Scope::WholeRun).or_default();
             *count += 1;
             suspect.rank = *count;
-            (suspect.scope, suspect.turns) = (Scope::WholeRun, Turns::default());
+            suspect.scope = Scope::WholeRun;
+            suspect.turns = Turns::default();
         } else if suspect.has_had_its_turns() {
             let is_rare = suspect.charge != Charge::Grave && turns.worse < LISTING_TURNS;
             suspect.standing = Some(match is_rare && turns.judged > 0 {

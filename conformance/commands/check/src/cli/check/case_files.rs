@@ -103,13 +103,12 @@ fn is_misnamed_case(path: &Path) -> bool {
     let text = File::open(path).map(|it| lookback_command::decoded(it).take(SAMPLE_BYTES));
     let read = text.and_then(|mut it| it.read_to_end(&mut sample));
     let text = String::from_utf8_lossy(&sample);
-    let lines = || text.lines();
-    let first = lines()
-        .map(str::trim)
-        .find(|it| !it.is_empty() && !it.starts_with("//"));
-    let has = |field: &&str| match first.is_some_and(|it| it.starts_with('{')) {
+    let mut lines = text.lines().map(str::trim);
+    let first = lines.find(|it| !it.is_empty() && !it.starts_with("//"));
+    let is_json = first.is_some_and(|it| it.starts_with('{'));
+    let has = |field: &str| match is_json {
         true => text.contains(field),
-        false => lines().any(|it| it.split_once(':').is_some_and(|(name, _)| name == *field)),
+        false => text.lines().any(|it| it.starts_with(&format!("{field}:"))),
     };
-    read.is_ok() && has(&"steps") && ["title", "clauses"].iter().any(has)
+    read.is_ok() && has("steps") && (has("title") || has("clauses"))
 }

@@ -1,4 +1,4 @@
-//! What a run on a real clock leaves out.
+//! What `check` leaves out on a service whose clock it cannot move, because a case would have to wait too long.
 
 use std::collections::BTreeMap;
 

@@ -27,13 +27,7 @@ impl Check<'_> {
         setup.stop().await;
         own_cases::note_doubts(self.corpus, &mut results.runs).await;
         let mut report = self.report_of_results(setup, &results);
-        let mut soak_status = Ok(0);
-        if let Some(level) = self.selection.level.filter(|level| level.soak) {
-            soak_status = soak.await;
-            if matches!(soak_status, Ok(0)) {
-                report.record_passed_soak(level);
-            }
-        }
+        let soak_status = self.soak_if_needed(soak, &mut report).await;
         // A full run also checks that the recorded histories in the corpus still get their known verdicts.
         let histories = self
             .is_full_run()
@@ -78,6 +72,22 @@ impl Check<'_> {
         };
         let status = Box::pin(self.write_tests(folder, setup, &report, outcome.status)).await?;
         self.add_late_crashes(setup, &report, outcome, status).await
+    }
+
+    /// Runs the soak if the level of `--level` requires one, and returns its exit status.
+    async fn soak_if_needed(
+        &self,
+        soak: impl Future<Output = Result<u8, CommandError>>,
+        report: &mut Report,
+    ) -> Result<u8, CommandError> {
+        let Some(level) = self.selection.level.filter(|level| level.soak) else {
+            return Ok(0);
+        };
+        let status = soak.await?;
+        if status == 0 {
+            report.record_passed_soak(level);
+        }
+        Ok(status)
     }
 
     fn is_full_run(&self) -> bool {

@@ -7,7 +7,7 @@ use std::time::Instant;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::finding::Tier;
-use lookback_cases::recording::Recording;
+use lookback_cases::recording::{Recording, Replay};
 use lookback_cases::run::Options;
 use lookback_command::{CommandError, columns, counted, print};
 
@@ -29,12 +29,7 @@ pub async fn run(
     let output = Output::new(args, selection, case_files)?;
     let mut expectation_file = args.expectation_file(corpus_source)?;
     let recording = Recording::open(path)?;
-    let known_ids = corpus.ids();
-    let gone = recording.case_ids().iter();
-    let gone = Vec::from_iter(gone.filter(|id| !known_ids.contains(id.as_str())));
-    for id in gone {
-        corpus.adopt(Case::placeholder(id));
-    }
+    add_placeholders(&mut corpus, &recording);
     let cases = cases_to_replay(&corpus, selection, &recording)?;
 
     let (started, options) = (Instant::now(), Options::new());
@@ -48,16 +43,7 @@ pub async fn run(
         corpus.adopt(case);
     }
     let corpus = &corpus;
-    // The comparison with the model lists every failure again. That is the purpose of a recording only if it is of DynamoDB.
-    let failures = replay.results.iter().filter(|run| run.failure.is_some());
-    let is_summed_up = args.has_expectations() || failures.count() > FEW_CASES;
-    match replay.text.split_once("\n\n") {
-        Some((origin, _)) if is_summed_up && !args.verbose && !replay.is_aws => print(&format!(
-            "{origin}\n{} changed since the recording; --verbose compares it with the model.\n\n",
-            counted(replay.changed.len(), "verdict")
-        )),
-        _ => print(&replay.text),
-    }
+    print_comparison(args, &replay);
     let mut update_error = None;
     if replay.unrecorded == 0 {
         // A verdict without its findings would erase the known differences.
@@ -109,4 +95,28 @@ fn cases_to_replay<'c>(
         cases.retain(|case| recording.case_ids().contains(&case.id));
     }
     Ok(cases)
+}
+
+/// Prints where the recording differs from the reference model, or only how many verdicts have changed.
+fn print_comparison(args: &CheckArgs, replay: &Replay) {
+    // The comparison with the model lists every failure again. That is the purpose of a recording only if it is of DynamoDB.
+    let failures = replay.results.iter().filter(|run| run.failure.is_some());
+    let is_summed_up = args.has_expectations() || failures.count() > FEW_CASES;
+    match replay.text.split_once("\n\n") {
+        Some((origin, _)) if is_summed_up && !args.verbose && !replay.is_aws => print(&format!(
+            "{origin}\n{} changed since the recording; --verbose compares it with the model.\n\n",
+            counted(replay.changed.len(), "verdict")
+        )),
+        _ => print(&replay.text),
+    }
+}
+
+/// Makes room for the recorded cases that the catalogue no longer has.
+fn add_placeholders(corpus: &mut Corpus, recording: &Recording) {
+    let known_ids = corpus.ids();
+    let gone = recording.case_ids().iter();
+    let gone = Vec::from_iter(gone.filter(|id| !known_ids.contains(id.as_str())));
+    for id in gone {
+        corpus.adopt(Case::placeholder(id));
+    }
 }

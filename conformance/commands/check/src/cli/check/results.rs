@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
+use lookback_cases::case::Case;
 use lookback_cases::recording::Recorder;
 use lookback_cases::resume::invocation;
 use lookback_cases::run::{CaseResult, Options, Shared};
@@ -46,12 +47,7 @@ impl Check<'_> {
         if let Some(store) = &self.resume_store {
             invocation::prepare(store, &*target, &options, &cases, print_diagnostic).await?;
         } else {
-            let has_clock = setup.description.movable_clock;
-            let expectations = self.expectation_file.expectations();
-            self.selection.drop_slow_cases(&mut cases, |case| {
-                args.has_time_for(case, has_clock)
-                    && (has_clock || clock::is_comparable(args, case, expectations))
-            })?;
+            self.drop_slow_cases(&mut cases, setup.description.movable_clock)?;
         }
 
         let account = &setup.account_description;
@@ -95,6 +91,14 @@ impl Check<'_> {
             recorder,
             took_s,
             advice,
+        })
+    }
+
+    fn drop_slow_cases(&self, cases: &mut Vec<&Case>, has_clock: bool) -> Result<(), CommandError> {
+        let (args, expectations) = (self.args, self.expectation_file.expectations());
+        self.selection.drop_slow_cases(cases, |case| {
+            args.has_time_for(case, has_clock)
+                && (has_clock || clock::is_comparable(args, case, expectations))
         })
     }
 

@@ -10,7 +10,7 @@ use lookback_cases::run::Verdict;
 use lookback_command::CommandError;
 
 use super::case_files::OwnCaseFile;
-use crate::check::{Promise, Selection, SmokeProfile, add_case_file_as, filter_matches};
+use crate::check::{Promise, Selection, SmokeProfile, add_case_file, filter_matches};
 use crate::cli::args::CheckArgs;
 use crate::cli::profile::Profile;
 use crate::report::file::ReportFile;
@@ -74,17 +74,18 @@ impl CheckArgs {
     ) -> Result<(Corpus, Selection), CommandError> {
         let failed_ids = self.failed_ids()?;
         let mut corpus = self.load(corpus_source, &failed_ids)?;
-        let mut selection = Selection::default();
-        selection.ids.clone_from(&self.cases);
-        selection.filters.clone_from(&self.filters);
-        selection.level = self.level;
-        // Without a soak, a level that builds on others cannot be reached anyway.
-        selection.has_lower_levels = !self.aws.aws && self.replay.is_none();
-        selection.tier = self.tier();
+        let mut selection = Selection {
+            ids: self.cases.clone(),
+            filters: self.filters.clone(),
+            level: self.level,
+            // Without a soak, a level that builds on others cannot be reached anyway.
+            has_lower_levels: !self.aws.aws && self.replay.is_none(),
+            tier: self.tier(),
+            ..Selection::default()
+        };
         for file in case_files {
-            selection
-                .ids
-                .extend(add_case_file_as(&mut corpus, &file.path, &file.id)?);
+            let ids = add_case_file(&mut corpus, &file.path, &file.id)?;
+            selection.ids.extend(ids);
         }
         let known_ids = corpus.ids();
         let unknown = failed_ids

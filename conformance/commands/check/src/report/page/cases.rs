@@ -34,18 +34,8 @@ pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Markup {
         .collect();
     let mut cases: Vec<&CaseReport> = report.cases.iter().collect();
     cases.sort_by_key(|case| {
-        let rank = match (case.standing, case.verdict) {
-            (Standing::Unexpected, _) => 0,
-            (Standing::Unsettled, _) => 1,
-            (_, Verdict::Fail) => 2,
-            (_, Verdict::Pass) => 4,
-            _ => 3,
-        };
-        (
-            rank,
-            cause_numbers.get(&case.id).unwrap_or(&usize::MAX),
-            &case.id,
-        )
+        let cause = cause_numbers.get(&case.id).unwrap_or(&usize::MAX);
+        (rank(case), cause, &case.id)
     });
     let strengths: BTreeSet<_> = cases.iter().map(|case| case.strength).collect();
     let verdicts: BTreeSet<_> = cases
@@ -82,6 +72,17 @@ pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Markup {
             }
             button.more type="button" hidden { "Show more" }
         }
+    }
+}
+
+/// What the user has to look at comes first, and passes last.
+fn rank(case: &CaseReport) -> u8 {
+    match (case.standing, case.verdict) {
+        (Standing::Unexpected, _) => 0,
+        (Standing::Unsettled, _) => 1,
+        (_, Verdict::Fail) => 2,
+        (_, Verdict::Pass) => 4,
+        _ => 3,
     }
 }
 

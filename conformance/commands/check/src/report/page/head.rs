@@ -11,7 +11,8 @@ use crate::report::changes::{self, CaseChange};
 use crate::report::levels::{Level, LevelReport};
 use crate::report::paths::Row;
 use crate::report::table::{percent, title};
-use crate::report::{Figures, Outcome, Report};
+use crate::report::terminal::stories;
+use crate::report::{CaseReport, Figures, Outcome, Report};
 
 /// How many causes or changed cases are visible; the rest are collapsed.
 const LISTED_MAX: usize = 8;
@@ -26,17 +27,8 @@ pub fn header(
     gate: PageGate<'_>,
 ) -> Markup {
     let (target, figures) = (&report.target, &report.figures);
-    let unexpected = report.cases.iter();
-    let unexpected = unexpected.filter(|case| case.standing == Standing::Unexpected);
-    let unexpected = unexpected.count();
+    let is_unexpected = |it: &CaseReport| it.standing == Standing::Unexpected;
     let (label, style) = outcome.label(report);
-    let failing = report
-        .cases
-        .iter()
-        .filter(|it| it.needs_attention() && !matches!(gate, PageGate::Baseline(_)));
-    let stories =
-        crate::report::terminal::stories::of(&Vec::from_iter(failing), &paths.blocked_ids(report));
-    let stories = [stories.failures, stories.without_finding].concat();
     let common = before.map(|before| changes::common_figures(before, report));
     let baseline_comparison = |share: fn(&Figures) -> f64| {
         html! { @if let Some((before, now)) = &common {
@@ -52,14 +44,14 @@ pub fn header(
                 ", " (report.tool)
             }
             @if report.promises.is_empty() { (what_comes_back(report, paths)) } @else { (crate::report::promises::section(report)) }
-            (lookback_reporting::story::section(&stories))
+            (failures(report, paths, gate))
             dl.figures {
                 div {
                     dt { "Result" }
                     dd class=(style) { (label) }
                     dd.about {
                         (outcome.text)
-                        @if unexpected > 0 { p { button type="button" data-unexpected { "Show the unexpected cases" } } }
+                        @if report.cases.iter().any(is_unexpected) { p { button type="button" data-unexpected { "Show the unexpected cases" } } }
                     }
                 }
                 div {
@@ -88,6 +80,14 @@ pub fn header(
             }
         }
     }
+}
+
+/// The stories of the failures. A comparison with a baseline tells its own.
+fn failures(report: &Report, paths: &Row, gate: PageGate<'_>) -> Markup {
+    let mut failing = Vec::from_iter(&report.cases);
+    failing.retain(|it| it.needs_attention() && !matches!(gate, PageGate::Baseline(_)));
+    let stories = stories::of(&failing, &paths.blocked_ids(report));
+    lookback_reporting::story::section(&[stories.failures, stories.without_finding].concat())
 }
 
 /// The verdict of a run against expectations. The stories of what got worse follow.

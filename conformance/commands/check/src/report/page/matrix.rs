@@ -4,42 +4,25 @@ use maud::{Markup, html};
 
 use crate::report::{Figures, Report};
 
-/// Each verdict's filter value and abbreviated column heading.
-const COLUMNS: [(&str, &str); 7] = [
-    ("pass", "pass"),
-    ("fail", "fail"),
-    ("weak fail", "weak"),
-    ("unsupported", "unsup."),
-    ("indeterminate", "indet."),
-    ("unspecified", "unspec."),
-    ("pending", "pend."),
-];
-
-fn counts(figures: &Figures) -> [usize; 7] {
-    [
-        figures.pass,
-        figures.fail,
-        figures.fail_weak,
-        figures.unsupported,
-        figures.indeterminate,
-        figures.unspecified,
-        figures.pending,
-    ]
+fn abbreviated(verdict: &str) -> &str {
+    match verdict {
+        "weak fail" => "weak",
+        "unsupported" => "unsup.",
+        "indeterminate" => "indet.",
+        "unspecified" => "unspec.",
+        "pending" => "pend.",
+        _ => verdict,
+    }
 }
 
 /// The matrix, without the verdicts that no case has.
 pub fn render(report: &Report) -> Markup {
-    let totals = counts(&report.figures);
-    let visible_cells = |figures: &Figures| {
-        let cells = COLUMNS.iter().zip(counts(figures)).zip(totals);
-        let cells = cells.filter(|(_, total)| *total > 0);
-        cells.map(|(cell, _)| cell).collect::<Vec<_>>()
-    };
+    let totals = &report.figures;
     let row = |name: &str, filter: &str, figures: &Figures| {
         html! {
             tr {
                 th scope="row" { (name) }
-                @for ((verdict, _), count) in visible_cells(figures) {
+                @for (verdict, count) in figures.cells(totals) {
                     td class=(verdict) {
                         @if count > 0 {
                             button type="button" aria-pressed="false" data-capability=(filter) data-verdict=(verdict)
@@ -56,12 +39,12 @@ pub fn render(report: &Report) -> Markup {
             table {
                 thead { tr {
                     th scope="col" { span.sr-only { "group" } }
-                    @for ((verdict, short), _) in visible_cells(&report.figures) {
-                        th scope="col" { abbr title=(verdict) { (short) } }
+                    @for (verdict, _) in totals.cells(totals) {
+                        th scope="col" { abbr title=(verdict) { (abbreviated(verdict)) } }
                     }
                 } }
                 tbody {
-                    (row("all", "", &report.figures))
+                    (row("all", "", totals))
                     @for capability in &report.capabilities { (row(&capability.name, &capability.name, &capability.figures)) }
                 }
             }
