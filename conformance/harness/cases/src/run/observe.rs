@@ -5,7 +5,8 @@
 //! [`send`], [`reads`] and [`poll`] make its requests, and allow for [`propagation`], [`real_time`],
 //! [`overtime`], [`stuck`] jobs, [`filling`] indexes, [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] and [`twins`] gather the evidence that blame
 //! needs. [`detour`], [`lacks`] and [`omitted_indexes`] get past what the service does not offer. [`meanwhile`] is a second client,
-//! [`faults`] injects those of steps, and [`printed`] keeps the output of a failing step.
+//! [`faults`] injects those of steps, [`passed_over`] judges what a poll has not waited for, and [`printed`] keeps the output of a
+//! failing step.
 
 pub(super) mod assembled;
 mod calls;
@@ -21,6 +22,7 @@ pub(super) mod meanwhile;
 mod observers;
 pub(super) mod omitted_indexes;
 mod overtime;
+pub(super) mod passed_over;
 pub(super) mod poll;
 pub(super) mod printed;
 pub(super) mod propagation;

@@ -7,6 +7,7 @@ use tokio::time::Instant;
 
 use super::detour::Detours;
 use super::meanwhile::Meanwhile;
+use super::passed_over::PassedOver;
 use super::throttling::Pacer;
 use crate::case::fault::Fault;
 use crate::finding::StepId;
@@ -26,6 +27,7 @@ pub struct Calls {
     /// The fault that the next request of the current step gets.
     pub fault: Option<Fault>,
     pub meanwhile: Meanwhile,
+    pub passed_over: PassedOver,
     pub pacer: Pacer,
     pub detours: Detours,
 }

@@ -180,6 +180,7 @@ impl Session<'_> {
         let work = work_in_progress(&request.operation, &answer);
         self.calls.awaited = work.map(|_| (shared.clone(), awaited_since));
         if is_of_step {
+            self.calls.passed_over.note(request, &answer);
             let job = job_arn(&answer).and_then(Value::as_str).map(str::to_owned);
             let error = match answer.error() {
                 None if !answer.is_ok() => Some(format!("HTTP {}", answer.raw.status)),

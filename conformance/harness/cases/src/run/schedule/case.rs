@@ -13,6 +13,7 @@ use crate::program::{Action, Program};
 use crate::recording::JournalWriter;
 use crate::run::observe::control::check_sources;
 use crate::run::observe::env::Env;
+use crate::run::observe::passed_over::judge_passed_over;
 use crate::run::observe::session::Session;
 use crate::run::steps::notes::note_outcome;
 use crate::run::steps::prepare::prepare;
@@ -182,6 +183,7 @@ async fn prepare_and_run_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.observers.output.skip(session.env);
     let outcome = prepare(session).await;
     note_outcome(session, &outcome);
+    judge_passed_over(session, &outcome);
     outcome?;
     run_remaining_steps(session).await
 }

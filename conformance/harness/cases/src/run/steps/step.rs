@@ -27,6 +27,7 @@ use crate::judge::response;
 use crate::run::observe::control::before_step;
 use crate::run::observe::detour::past_write;
 use crate::run::observe::faults::run_restart;
+use crate::run::observe::passed_over::judge_passed_over;
 use crate::run::observe::session::Session;
 use crate::run::observe::throttling::load::{is_load, run_load};
 use crate::sync::lock;
@@ -78,6 +79,7 @@ pub fn run_steps<'s>(
             session.observers.controls.after_step(step);
             lock(&shared.current_steps).remove(id);
             note_outcome(session, &outcome);
+            judge_passed_over(session, &outcome);
             if session.env.policy().makes_every_check {
                 note_job(session, step);
             }

@@ -132,3 +132,37 @@ async fn a_slow_table_is_waited_for_and_only_one_that_never_gets_ready_fails() {
         "{reason}"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_poll_passes_over_an_earlier_state_but_not_over_an_impossible_one() {
+    let wanted = json!({ "ExportStatus": "COMPLETED", "S3Bucket": "b", "ItemCount": 1 });
+    let described = |it: &Value| Ok((200, json!({ "ExportDescription": it })));
+    let until = json!({ "body": { "ExportDescription": wanted } });
+    let steps = json!([{ "call": "DescribeExport", "in": { "ExportArn": "a" }, "until": until }]);
+    for (earlier, verdict) in [
+        (
+            described(&json!({ "ExportStatus": "IN_PROGRESS" })),
+            Verdict::Pass,
+        ),
+        (
+            described(&json!({ "ExportStatus": "COMPLETED", "S3Bucket": "b" })),
+            Verdict::Pass,
+        ),
+        (error(400, "ExportNotFoundException"), Verdict::Pass),
+        (
+            described(&json!({ "ExportStatus": "COMPLETED", "S3Bucket": "c" })),
+            Verdict::Fail,
+        ),
+        (
+            described(&json!({ "ExportStatus": "FAILED", "S3Bucket": "b" })),
+            Verdict::Fail,
+        ),
+        (described(&json!({ "S3Bucket": "b" })), Verdict::Fail),
+        (error(400, "ValidationException"), Verdict::Fail),
+    ] {
+        let name = format!("{earlier:?}");
+        let scripted = ScriptedTarget::new([earlier, described(&wanted)]);
+        let run = run_steps(&scripted, &steps.to_string()).await;
+        assert_eq!(run.verdict, verdict, "{name}");
+    }
+}
