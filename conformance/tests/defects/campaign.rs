@@ -58,20 +58,26 @@ impl Outcome {
     }
 }
 
-fn verdict_of_catalogue(defect: &Defect) -> Verdict {
+/// The catalogue and `explore`, as they have to run to find a defect.
+pub fn judges(defect: &Defect) -> [&'static LazyLock<Judge>; 2] {
     match defect.change {
-        Change::Forgets => PERSISTENT_CATALOGUE.verdict(defect),
-        _ => CATALOGUE.verdict(defect),
+        Change::Forgets => [&PERSISTENT_CATALOGUE, &PERSISTENT_EXPLORE],
+        _ => [&CATALOGUE, &EXPLORE],
     }
 }
 
+fn verdict_of_catalogue(defect: &Defect) -> Verdict {
+    let [catalogue, _] = judges(defect);
+    catalogue.verdict(defect)
+}
+
 fn verdict_of_explore(defect: &Defect) -> Verdict {
-    match defect.change {
-        Change::Forgets => PERSISTENT_EXPLORE.verdict(defect),
-        // Its programs are judged by the table, so they need not run.
-        _ if defect.is_excused() && EXPLORE.meets(defect) => Verdict::Missed,
-        _ => EXPLORE.verdict(defect),
+    let [_, explore] = judges(defect);
+    // Its programs are judged by the table, so they need not run.
+    if defect.is_excused() && explore.meets(defect) {
+        return Verdict::Missed;
     }
+    explore.verdict(defect)
 }
 
 /// The outcomes of these defects. For all of them, this takes minutes.

@@ -146,3 +146,15 @@ pub fn all() -> Vec<Defect> {
     defects.sort();
     defects
 }
+
+/// The defects whose names match the variable `ONLY`, or without it those that `is_chosen` accepts.
+pub fn chosen(is_chosen: impl Fn(&Defect) -> bool) -> Vec<Defect> {
+    let only = std::env::var("ONLY").ok();
+    let only = only.map(|it| regex::Regex::new(&format!("^(?:{it})$")).unwrap());
+    let mut defects = all();
+    defects.retain(|it| match &only {
+        Some(pattern) => pattern.is_match(&it.to_string()),
+        None => is_chosen(it),
+    });
+    defects
+}

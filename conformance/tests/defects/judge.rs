@@ -8,11 +8,12 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock, Mutex};
 
-use lookback_cases::run::Shared;
+use lookback_explore::run::TargetFactory;
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 
 use crate::defect::{Change, Defect};
+use crate::occasion::{Occasion, Strikes, When};
 use crate::service::{Defective, Observed, Usage, Use};
 use crate::trial::{Conditions, Trial, corpus};
 
@@ -22,6 +23,9 @@ const FURTHER_CALLS: usize = 12;
 
 /// How many whole item programs with a step of the operation are tried next.
 const ITEM_RUNS_MAX: usize = 3;
+
+/// How many trials a variant of a defect may choose from.
+const LIKELIEST_MAX: usize = 2;
 
 /// No further trial starts once those of a defect have had this cost. A defect that shows at once needs fewer.
 const COST_MAX: usize = 3_000;
@@ -130,9 +134,20 @@ impl Judge {
         likeliest.find_map(|it| self.run(defect, it, usize::MAX))
     }
 
-    /// Of the trials in which the defect would be plain, tries first the broad cases, then those that seem to be about the defect, and
+    /// The few trials that are most likely to show a defect. Of programs, which compare every response, these are the shortest.
+    pub fn likeliest_trials(&self, defect: &Defect) -> Vec<&Trial> {
+        let users = self.users.get(defect).map_or(&[][..], Vec::as_slice);
+        let mut users = self.by_likelihood(defect, users);
+        if !matches!(self.trials.first(), Some(Trial::Case { .. })) {
+            users.sort_by_key(|it| (it.how.plain_count == 0, it.cost));
+        }
+        let likeliest = users.into_iter().take(LIKELIEST_MAX);
+        likeliest.map(|it| &self.trials[it.trial_index]).collect()
+    }
+
+    /// Of the trials in which the defect would be plain, first the broad cases, then those that seem to be about the defect, and
     /// then those that meet it most often for their cost.
-    fn story_of_whole_run(&self, defect: &Defect, users: &[User]) -> Option<String> {
+    fn by_likelihood<'u>(&self, defect: &Defect, users: &'u [User]) -> Vec<&'u User> {
         let rule = defect.ruling().rule().unwrap_or_default();
         let mut users = Vec::from_iter(users);
         users.sort_by_cached_key(|user| {
@@ -147,12 +162,16 @@ impl Judge {
                 cost_of_use,
             )
         });
+        users
+    }
+
+    fn story_of_whole_run(&self, defect: &Defect, users: &[User]) -> Option<String> {
         let mut budget = if defect.change.shows_at_once() {
             COST_MAX_IF_SHOWN_AT_ONCE
         } else {
             COST_MAX
         };
-        for user in users {
+        for user in self.by_likelihood(defect, users) {
             let story = self.run(defect, user, usize::MAX);
             // One large case must not use up the budget of the others.
             budget = budget.saturating_sub(user.cost.min(COST_MAX_IF_SHOWN_AT_ONCE / 2));
@@ -165,32 +184,46 @@ impl Judge {
 
     fn run(&self, defect: &Defect, user: &User, calls_max: usize) -> Option<String> {
         let trial = &self.trials[user.trial_index];
-        let forgotten = (defect.change == Change::Forgets).then(|| defect.operation.clone());
-        let models = trial.models(forgotten);
-        let shared = Arc::new(Shared::default());
-        // `check` reports the breach of a rule with weak evidence, but only `--strict` lets that fail a run.
-        let rule = defect
-            .ruling()
-            .rule()
-            .and_then(|it| corpus().clauses.get(it));
-        let is_strict = rule.is_some_and(|it| it.strength.is_weak());
-        let conditions = Conditions {
-            shared: shared.clone(),
-            calls_max,
-            is_strict,
-        };
-        let defect = defect.clone();
-        let target = move || {
-            Arc::new(Defective {
-                model: models(),
-                defect: defect.clone(),
-                calls_max,
-                call_count: AtomicUsize::new(0),
-                shared: shared.clone(),
-            }) as _
-        };
-        trial.story(Arc::new(target), conditions)
+        let conditions = conditions(defect, calls_max);
+        let target = services(trial, defect, &conditions, Strikes::new(When::Always));
+        trial.story(target, conditions)
     }
+}
+
+/// The conditions of a run with a defect, which is interrupted after `calls_max` calls.
+pub fn conditions(defect: &Defect, calls_max: usize) -> Conditions {
+    // `check` reports the breach of a rule with weak evidence, but only `--strict` lets that fail a run.
+    let rule = defect
+        .ruling()
+        .rule()
+        .and_then(|it| corpus().clauses.get(it));
+    Conditions {
+        shared: Arc::default(),
+        calls_max,
+        is_strict: rule.is_some_and(|it| it.strength.is_weak()),
+    }
+}
+
+/// Makes the services of one run with a defect.
+pub fn services(
+    trial: &Trial,
+    defect: &Defect,
+    conditions: &Conditions,
+    strikes: Arc<Strikes>,
+) -> TargetFactory {
+    let forgotten = (defect.change == Change::Forgets).then(|| defect.operation.clone());
+    let (models, defect) = (trial.models(forgotten), defect.clone());
+    let (shared, calls_max) = (conditions.shared.clone(), conditions.calls_max);
+    Arc::new(move || {
+        Arc::new(Defective {
+            model: models(),
+            defect: defect.clone(),
+            occasion: Occasion::new(strikes.clone()),
+            calls_max,
+            call_count: AtomicUsize::new(0),
+            shared: shared.clone(),
+        })
+    })
 }
 
 fn usage_of(trial: &Trial) -> Usage {

@@ -9,6 +9,7 @@
 //! | `trial` | runs one case or program, with the judges of the product |
 //! | `judge` | chooses the few trials that a defect gets |
 //! | `campaign`, `log` | give the defects to both judges, and keep the verdicts |
+//! | `occasion`, `variants` | let them strike only once, or only beside another table, which must not pass either |
 //! | `stories` | says whether the report of a defect shows what that has touched |
 //! | `survivors`, `score` | compare the outcomes with the list of survivors, and with `docs/results.md` |
 //!
@@ -23,16 +24,17 @@ mod durable;
 mod judge;
 mod log;
 mod members;
+mod occasion;
 mod restarted;
 mod score;
 mod service;
 mod stories;
 mod survivors;
 mod trial;
+mod variants;
 
 use lookback_allocator as _;
 
-use regex::Regex;
 use survivors::Claim;
 
 /// The score counts one defect in so many.
@@ -78,17 +80,13 @@ fn a_sample_of_defects_is_found() {
 #[test]
 #[ignore = "takes minutes"]
 fn every_defect_is_found_or_listed() {
-    let only = std::env::var("ONLY").ok();
-    let only = only.map(|it| Regex::new(&format!("^(?:{it})$")).unwrap());
-    let mut defects = defect::all();
-    defects.retain(|it| match &only {
-        Some(pattern) => pattern.is_match(&it.to_string()),
-        None => it.is_one_in(SCORED_STEP),
-    });
+    let defects = defect::chosen(|it| it.is_one_in(SCORED_STEP));
     let outcomes = campaign::outcomes(&defects);
     let block = score::block(&outcomes);
     println!("{block}");
-    let written = only.is_none().then(|| score::block_of_page(&block));
+    let written = std::env::var("ONLY")
+        .is_err()
+        .then(|| score::block_of_page(&block));
     let mistakes = survivors::mistakes(&outcomes);
     assert!(
         mistakes.is_empty(),

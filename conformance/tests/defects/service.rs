@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 
 use crate::defect::{Change, Defect};
 use crate::members::{is_empty, visit_request, visit_response};
+use crate::occasion::Occasion;
 
 const OK: u16 = 200;
 
@@ -32,6 +33,7 @@ fn error_of(body: &Value) -> Option<&str> {
 pub struct Defective {
     pub model: Arc<dyn Target>,
     pub defect: Defect,
+    pub occasion: Occasion,
     /// The run is interrupted through `shared` after this many calls.
     pub calls_max: usize,
     pub call_count: AtomicUsize,
@@ -60,7 +62,8 @@ impl Defective {
         })
     }
 
-    fn edit(&self, answer: &mut RawAnswer) {
+    /// The changed body of a response, if the defect changes it.
+    fn edited_body(&self, answer: &RawAnswer) -> Option<Vec<u8>> {
         let Defect {
             change,
             operation,
@@ -77,9 +80,7 @@ impl Defective {
             }
             found.path != path || *change != Change::Drops
         });
-        if body != original {
-            answer.body = body.to_string().into_bytes();
-        }
+        (body != original).then(|| body.to_string().into_bytes())
     }
 }
 
@@ -111,23 +112,30 @@ impl Wrapper for Defective {
         if self.call_count.fetch_add(1, Ordering::Relaxed) == self.calls_max {
             self.shared.interrupted.store(true, Ordering::Relaxed);
         }
-        if request.operation != self.defect.operation {
-            return self.model.call(request);
-        }
         Box::pin(async move {
-            match self.defect.change {
-                Change::Ignores => {
-                    let edited = self.without_member(request);
-                    self.model.call(edited.as_ref().unwrap_or(request)).await
-                }
-                Change::Rejects if self.without_member(request).is_some() => Ok(rejection()),
-                Change::Rejects | Change::Forgets => self.model.call(request).await,
-                Change::Drops | Change::Alters | Change::Swaps => {
-                    let mut answer = self.model.call(request).await?;
-                    self.edit(&mut answer);
-                    Ok(answer)
-                }
+            let (model, change) = (&*self.model, self.defect.change);
+            self.occasion.note_request(model, request).await;
+            if request.operation != self.defect.operation || change == Change::Forgets {
+                return model.call(request).await;
             }
+            if change.is_of_request() {
+                let Some(edited) = self.without_member(request) else {
+                    return model.call(request).await;
+                };
+                return match (self.occasion.strikes(model, request).await, change) {
+                    (false, _) => model.call(request).await,
+                    (true, Change::Rejects) => Ok(rejection()),
+                    (true, _) => model.call(&edited).await,
+                };
+            }
+            let mut answer = model.call(request).await?;
+            if let Some(body) = self.edited_body(&answer)
+                && self.occasion.is_chance(&parsed(&answer.body))
+                && self.occasion.strikes(model, request).await
+            {
+                answer.body = body;
+            }
+            Ok(answer)
         })
     }
 }

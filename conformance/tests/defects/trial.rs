@@ -11,7 +11,8 @@ use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Options, Shared, Verdict, judge_case};
 use lookback_check::report::terminal::{self, Layout};
 use lookback_check::report::{Outcome, Report, RunInfo, TargetReport};
-use lookback_client::Target;
+use lookback_engine::pool::Pool;
+use lookback_engine::{Engine, RerunPolicy};
 use lookback_explore::cli::args::ExploreArgs;
 use lookback_explore::cli::one_by_one::{RecoveryProgram, Run};
 use lookback_explore::run::TargetFactory;
@@ -165,6 +166,43 @@ impl Trial {
         matches!(self, Self::Case { text, .. } if text.contains(defect.member()))
     }
 
+    pub fn name(&self) -> &str {
+        match self {
+            Self::Case { case, .. } => &case.id,
+            Self::Items { .. } => "an item program",
+            Self::Recovery { .. } => "a recovery program",
+        }
+    }
+
+    /// A program has its restarts among its steps, and a case gets them from its service.
+    fn with_restarts(&self, target: TargetFactory) -> TargetFactory {
+        match self {
+            Self::Case {
+                has_restarts: true, ..
+            } => Arc::new(move || Arc::new(Restarted::new(target()))),
+            _ => target,
+        }
+    }
+
+    /// Whether the command reports no failure, after all its second runs.
+    pub fn passes(&self, target: TargetFactory, conditions: Conditions) -> bool {
+        let Conditions {
+            shared, is_strict, ..
+        } = conditions;
+        let (run, exploration) = match self {
+            Self::Case { case, .. } => {
+                return Check::new(case, is_strict).passes(self.with_restarts(target), shared);
+            }
+            Self::Items { run, program } => (run, block_on(run.run_items(program, target))),
+            Self::Recovery { run, program, .. } => (
+                run,
+                block_on(run.confirm_recovery(program, target)).unwrap(),
+            ),
+        };
+        // One program alone leaves most of a run unjudged, so its status is never 0.
+        run.stories(&exploration, corpus()).is_none()
+    }
+
     /// What the command prints about its failure; `None` unless the command fails.
     pub fn story(&self, target: TargetFactory, conditions: Conditions) -> Option<String> {
         let Conditions {
@@ -173,14 +211,11 @@ impl Trial {
             is_strict,
         } = conditions;
         match self {
-            Self::Case {
-                case, has_restarts, ..
-            } => {
-                let mut service = target();
-                if *has_restarts {
-                    service = Arc::new(Restarted::new(service));
-                }
-                report_of(result_of(case, &*service, shared), is_strict)
+            Self::Case { case, .. } => {
+                let service = self.with_restarts(target)();
+                let result = block_on(judge_case(&*service, case, 0, &options(shared))).unwrap();
+                let failed = Some(result).filter(|it| it.verdict == Verdict::Fail)?;
+                Check::new(case, is_strict).story(failed)
             }
             Self::Items { run, program } => {
                 let beginning = Program {
@@ -197,50 +232,83 @@ impl Trial {
     }
 }
 
-fn result_of(case: &Case, target: &dyn Target, shared: Arc<Shared>) -> CaseResult {
-    let options = Options {
+fn options(shared: Arc<Shared>) -> Options {
+    Options {
         prefix: "lb-test".to_owned(),
         shared,
         ..Options::new()
-    };
-    block_on(judge_case(target, case, 0, &options)).unwrap()
+    }
 }
 
-/// The report of `lookback check --case`; `None` unless the result fails that run.
-fn report_of(result: CaseResult, is_strict: bool) -> Option<String> {
-    if result.verdict != Verdict::Fail {
-        return None;
+/// `lookback check --case`, with or without `--strict`.
+struct Check {
+    corpus: Corpus,
+    criteria: Arc<Criteria>,
+}
+
+impl Check {
+    fn new(case: &Case, is_strict: bool) -> Self {
+        let corpus = corpus().part(|it| it.id == case.id);
+        let rules = Rules {
+            strict: is_strict,
+            ..Rules::default()
+        };
+        let criteria = Arc::new(Criteria::new(&corpus, &rules, Tier::Wording));
+        Self { corpus, criteria }
     }
-    let corpus = corpus().part(|it| it.id == result.id);
-    let rules = Rules {
-        strict: is_strict,
-        ..Rules::default()
-    };
-    let criteria = Criteria::new(&corpus, &rules, Tier::Wording);
-    if criteria.standing_of(&result) != Standing::Unexpected {
-        return None;
+
+    fn report(&self, results: &[CaseResult]) -> Report {
+        let target = TargetReport {
+            name: "service".to_owned(),
+            url: None,
+            versions: Vec::new(),
+            movable_clock: true,
+        };
+        let info = RunInfo {
+            target,
+            profile: "selection".to_owned(),
+            took_s: 0.0,
+            repeat: "lookback check".to_owned(),
+        };
+        Report::of_results(&self.corpus, results, &self.criteria, info)
     }
-    let target = TargetReport {
-        name: "service".to_owned(),
-        url: None,
-        versions: Vec::new(),
-        movable_clock: true,
-    };
-    let info = RunInfo {
-        target,
-        profile: "selection".to_owned(),
-        took_s: 0.0,
-        repeat: "lookback check".to_owned(),
-    };
-    let report = Report::of_results(&corpus, &[result], &criteria, info);
-    let (is_gate, names_cases) = (false, false);
-    let outcome = Outcome::of(&report);
-    Some(terminal::of_run(
-        &report,
-        Layout::default(),
-        &outcome,
-        is_gate,
-        names_cases,
-        &corpus,
-    ))
+
+    /// What it prints; `None` unless the result fails the run.
+    fn story(&self, result: CaseResult) -> Option<String> {
+        if self.criteria.standing_of(&result) != Standing::Unexpected {
+            return None;
+        }
+        let report = self.report(&[result]);
+        let (is_gate, names_cases) = (false, false);
+        let outcome = Outcome::of(&report);
+        Some(terminal::of_run(
+            &report,
+            Layout::default(),
+            &outcome,
+            is_gate,
+            names_cases,
+            &self.corpus,
+        ))
+    }
+
+    /// Runs its case with every second run, and returns whether the exit status is 0.
+    fn passes(&self, target: TargetFactory, shared: Arc<Shared>) -> bool {
+        let reruns = RerunPolicy {
+            expectations: Some(self.criteria.clone()),
+            doubts_clock: true,
+            isolates_crashes: true,
+            repeats_lost_connections: true,
+            repeats_often: true,
+        };
+        let cases = Vec::from_iter(&self.corpus.cases);
+        let results = block_on(async {
+            let engine = Engine::new(
+                Arc::new(Pool::of_target(target, 1)),
+                options(shared),
+                reruns,
+            );
+            engine.results(cases.as_slice(), |_| {}).await.unwrap()
+        });
+        Outcome::of(&self.report(&results)).status == 0
+    }
 }

@@ -131,6 +131,24 @@ impl Run {
         Ok(self.exploration(CampaignResult::default(), summary))
     }
 
+    /// Runs one recovery program, and examines its findings by second runs, as the command does.
+    ///
+    /// # Errors
+    /// The service cannot be reached.
+    pub async fn confirm_recovery(
+        &self,
+        program: &RecoveryProgram,
+        target: TargetFactory,
+    ) -> Result<Exploration, CommandError> {
+        let settings = Settings {
+            shared: Arc::default(),
+            ..self.settings.clone()
+        };
+        let explorer = Explorer::new(target, settings);
+        let summary = explorer.run_confirmed(program.0.clone()).await?;
+        Ok(self.exploration(CampaignResult::default(), summary))
+    }
+
     /// Runs one item program on `target` and on the reference, and returns the differences as the result of a whole run.
     pub async fn run_items(&self, program: &Program, target: TargetFactory) -> Exploration {
         let pair = Pair {

@@ -6,6 +6,7 @@ use lookback_command::CommandError;
 use crate::draw::Planned;
 use crate::judge::recovery::Summary;
 use crate::run::Explorer;
+use crate::run::recovery::Execution;
 
 impl Explorer {
     /// Runs `program` once. Unlike a search, this does not rerun it to confirm its findings.
@@ -15,10 +16,30 @@ impl Explorer {
             .execute(vec![program], self.settings.wait_s_max, no_deadline, |_| {})
             .await
             .map_err(|error| CommandError(error.to_string()))?;
+        Ok(self.summary_of_lone_run(&executions))
+    }
+
+    /// Runs `program` as a search does.
+    pub(crate) async fn run_confirmed(&self, program: Planned) -> Result<Summary, CommandError> {
+        let (no_deadline, no_baseline) = (None, None);
+        let executions = self
+            .run_batch(
+                vec![program],
+                self.settings.wait_s_max,
+                no_deadline,
+                no_baseline,
+                |_| {},
+            )
+            .await
+            .map_err(|error| CommandError(error.to_string()))?;
+        Ok(self.summary_of_lone_run(&executions))
+    }
+
+    fn summary_of_lone_run(&self, executions: &[Execution]) -> Summary {
         let mut summary = Summary::default();
-        for execution in &executions {
+        for execution in executions {
             self.record(&mut summary, execution);
         }
-        Ok(summary)
+        summary
     }
 }

@@ -1,0 +1,134 @@
+//! Says at which of its chances a defect strikes.
+//!
+//! A *chance* is a call whose request or response the defect would change. The repetitions of a request, such as those of a poll,
+//! are one chance.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+use lookback_client::{Answer, Request, Target};
+use lookback_launch::unfinished::pending_status;
+use serde_json::{Value, json};
+
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub enum When {
+    #[default]
+    Always,
+    /// At the chance with this number, in each repetition of its request, and in each run of the program.
+    Throughout(usize),
+    /// At the chance with this number, in one response.
+    Once(usize),
+    /// While the service has a table that the request does not name. The first service of a run has one from the start.
+    BesideAnotherTable,
+}
+
+/// What all services of one run have in common.
+#[derive(Default)]
+pub struct Strikes {
+    pub when: When,
+    has_struck: AtomicBool,
+    has_begun: AtomicBool,
+    was_asked_again: AtomicBool,
+}
+
+impl Strikes {
+    pub fn new(when: When) -> Arc<Self> {
+        Arc::new(Self {
+            when,
+            ..Self::default()
+        })
+    }
+
+    pub fn has_struck(&self) -> bool {
+        self.has_struck.load(Ordering::Relaxed)
+    }
+
+    /// Whether a request at which the defect has struck once was repeated, and has then got the right response.
+    pub fn was_asked_again(&self) -> bool {
+        self.was_asked_again.load(Ordering::Relaxed)
+    }
+}
+
+/// The chances of a defect in one service.
+pub struct Occasion {
+    strikes: Arc<Strikes>,
+    chances: Mutex<Chances>,
+}
+
+#[derive(Default)]
+struct Chances {
+    count: usize,
+    /// The operation and the body of the last request, if that was a chance.
+    repeated: Option<(String, Vec<u8>)>,
+}
+
+impl Occasion {
+    pub fn new(strikes: Arc<Strikes>) -> Self {
+        Self {
+            strikes,
+            chances: Mutex::default(),
+        }
+    }
+
+    /// Call this before each request.
+    pub async fn note_request(&self, model: &dyn Target, request: &Request) {
+        let is_first = !self.strikes.has_begun.swap(true, Ordering::Relaxed);
+        if is_first && self.strikes.when == When::BesideAnotherTable {
+            create_neighbour(model).await;
+        }
+        let is_other = |(operation, body): &mut (String, Vec<u8>)| {
+            *operation != request.operation || *body != request.body
+        };
+        self.chances.lock().unwrap().repeated.take_if(is_other);
+    }
+
+    /// A poll does not judge a response that says that the service is at work, so its yardstick would fail for another response.
+    pub fn is_chance(&self, response: &Value) -> bool {
+        let is_single = matches!(self.strikes.when, When::Throughout(_) | When::Once(_));
+        !is_single || pending_status(response).is_none()
+    }
+
+    /// Whether the defect strikes at a chance.
+    pub async fn strikes(&self, model: &dyn Target, request: &Request) -> bool {
+        let number = self.number_of_chance(request);
+        let strikes = match self.strikes.when {
+            When::Always => true,
+            When::Throughout(chosen) => number == chosen,
+            When::Once(chosen) => number == chosen && !self.strikes.has_struck(),
+            When::BesideAnotherTable => has_other_table(model, request).await,
+        };
+        if self.strikes.when == When::Once(number) && !strikes {
+            self.strikes.was_asked_again.store(true, Ordering::Relaxed);
+        }
+        self.strikes.has_struck.fetch_or(strikes, Ordering::Relaxed);
+        strikes
+    }
+
+    fn number_of_chance(&self, request: &Request) -> usize {
+        let mut chances = self.chances.lock().unwrap();
+        if chances.repeated.is_none() {
+            chances.repeated = Some((request.operation.clone(), request.body.clone()));
+            chances.count += 1;
+        }
+        chances.count - 1
+    }
+}
+
+async fn create_neighbour(model: &dyn Target) {
+    let table = json!({
+        "TableName": "neighbour",
+        "BillingMode": "PAY_PER_REQUEST",
+        "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
+        "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "S" }],
+    });
+    let answer = model.call(&Request::of("CreateTable", &table)).await;
+    assert_eq!(answer.unwrap().status, 200);
+}
+
+async fn has_other_table(model: &dyn Target, request: &Request) -> bool {
+    let listing = model.call(&Request::of("ListTables", &json!({}))).await;
+    let listing = Answer::new(listing.unwrap());
+    let names = listing.at("/TableNames").unwrap().as_array().unwrap();
+    let body = String::from_utf8_lossy(&request.body);
+    names.iter().any(|it| !body.contains(it.as_str().unwrap()))
+}
