@@ -150,7 +150,7 @@ impl<'a> Builds<'a> {
         let builds = [self.change, self.baseline];
         builds
             .iter()
-            .any(|it| it.explorer.instances.failed_start().is_some())
+            .any(|it| it.explorer.pool.failed_start().is_some())
     }
 
     /// Waits while the search is paused, and returns whether a program may start.

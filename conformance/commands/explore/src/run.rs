@@ -11,7 +11,7 @@ pub mod side;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use lookback_cases::finding::RecoveryPath;
@@ -37,10 +37,15 @@ pub(crate) fn joined<T>(result: Result<T, tokio::task::JoinError>) -> T {
     result.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }
 
+/// Ignores poisoning, because a panic ends the run anyway.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 /// Runs, shrinks and replays recovery programs on one service.
 pub struct Explorer {
     /// The processes of the service, on which programs run.
-    pub(crate) instances: Arc<Pool>,
+    pub(crate) pool: Arc<Pool>,
     pub(crate) settings: Settings,
     /// Whether Lookback can advance the service's clock, so that waits take no real time.
     pub(crate) has_movable_clock: bool,
@@ -74,7 +79,7 @@ impl Explorer {
         }
         Self {
             has_movable_clock: pool.has_movable_clock,
-            instances: pool,
+            pool,
             settings,
             batch_count: AtomicU64::new(0),
             progress: AtomicU64::new(0),
@@ -103,18 +108,12 @@ impl Explorer {
 
     /// An explorer of a fresh process of the service. It uses the current process if Lookback cannot start an independent one.
     pub(crate) async fn renewed(&self, scope: Scope) -> Result<Self, CommandError> {
-        let pool = self.instances.renewed(scope).await?;
+        let pool = self.pool.renewed(scope).await?;
         Ok(Self::with_pool(pool, self.settings.clone()))
     }
 
     pub(crate) fn settings(&self) -> &Settings {
         &self.settings
-    }
-
-    /// The number of paths on which a recovery has been judged, and the total number of paths.
-    pub(crate) fn judged_paths(&self) -> (usize, usize) {
-        let count = self.judged_paths.lock().map_or(0, |paths| paths.len());
-        (count, RecoveryPath::ALL.len())
     }
 
     /// The limit on how far the run may overrun its allotted time.
@@ -136,6 +135,6 @@ impl Explorer {
     /// An error message if a process that Lookback started no longer follows the clock that Lookback moves. No result is then
     /// reliable.
     pub(crate) async fn clock_error(&self) -> Option<String> {
-        self.instances.clock_error().await
+        self.pool.clock_error().await
     }
 }

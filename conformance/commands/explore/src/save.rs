@@ -28,7 +28,7 @@ use lookback_reproduce::files::Folder;
 pub(crate) use case_file::is_as_saved;
 pub use drafts::Drafts;
 pub(crate) use entry::Entry;
-pub use event::SaveEvent;
+pub use event::{SaveEvent, SaveOutcome};
 pub(crate) use failure_id::has_failure_id;
 pub use saver::Saver;
 

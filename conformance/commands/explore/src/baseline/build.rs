@@ -217,17 +217,13 @@ impl Build {
     /// How many samples run at once. If Lookback starts a process of the service for each running program, `count_max` is the limit on
     /// those processes. Otherwise all programs share one process, and the configured number of jobs applies.
     pub(super) fn jobs(&self) -> usize {
-        let processes = self.explorer.instances.count_max;
+        let processes = self.explorer.pool.count_max;
         processes.unwrap_or(self.explorer.settings().jobs).max(1)
     }
 
     /// Like [`Self::jobs`], for item programs, whose number of jobs is in `plan`.
     pub(super) fn item_jobs(&self, plan: &Plan) -> usize {
-        self.explorer
-            .instances
-            .count_max
-            .unwrap_or(plan.jobs)
-            .max(1)
+        self.explorer.pool.count_max.unwrap_or(plan.jobs).max(1)
     }
 
     pub(super) async fn run(&self, sample: &Sample) -> Result<Run, CommandError> {
@@ -283,7 +279,7 @@ impl Build {
         static NEXT_ID: AtomicU64 = AtomicU64::new(0);
         let name = format!("b{:07}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
         // The lease gives this program a process of the build, its own or the shared one, until this function returns.
-        let lease = self.explorer.instances.lease().await;
+        let lease = self.explorer.pool.lease().await;
         let lease = lease.map_err(|it| self.error(it))?;
         let pair = Pair {
             target: lease.factory(),

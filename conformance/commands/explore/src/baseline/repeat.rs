@@ -138,7 +138,7 @@ impl Repeater<Run> for Builds<'_> {
 
     async fn stop(&self) {
         for build in [self.change, self.baseline] {
-            let pool = &build.explorer.instances;
+            let pool = &build.explorer.pool;
             // A regression fails the run anyway, and shrinking it needs both builds.
             if self.driver.has_regression() {
                 pool.look_for_crashes().await;

@@ -172,7 +172,7 @@ impl Builds<'_> {
         };
         let whole = Shrunk::as_found(regression.discrepancy.difference.clone()?, program.clone());
         // The case that is made from an item program is tried at once, with its waits (`Gaps::Kept`). So reserve a process of the change.
-        let lease = self.change.explorer.instances.lease().await.ok()?;
+        let lease = self.change.explorer.pool.lease().await.ok()?;
         let pair = Pair {
             target: lease.factory(),
             ..self.change.pair.clone()

@@ -18,7 +18,7 @@ use super::{Inputs, Session};
 use crate::judge::recovery::Summary;
 use crate::report::corpus;
 use crate::run::{Explorer, TargetFactory};
-use crate::search::items::explore_shard;
+use crate::search::items::explore_saving;
 use crate::settings::CampaignControl;
 
 impl Session<'_> {
@@ -90,7 +90,8 @@ impl Session<'_> {
         let (pair, mut plan) = self.plan_item_programs(metered, &reference, matchers, seed)?;
         plan.keeps_going = true;
         let control = CampaignControl::default();
-        explore_shard(&pair, &plan, args.shard, &control).await;
+        let drafts = None;
+        explore_saving(&pair, &plan, args.shard, &control, drafts).await;
         // The estimate includes the duration, so it has to know that these programs run together, `jobs` at a time.
         estimate.end_batch(plan.jobs);
         Ok(())

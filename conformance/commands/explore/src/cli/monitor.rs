@@ -8,10 +8,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use lookback_cases::finding::RecoveryPath;
 use lookback_cases::run::Shared;
 use lookback_command::{Signals, counted};
 
-use crate::run::Explorer;
+use crate::run::{Explorer, lock};
 use crate::settings::CampaignControl;
 
 const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
@@ -122,14 +123,11 @@ pub fn recovery_progress(explorer: &Explorer, total: u64) -> String {
     } else {
         count_text("recovery steps", &explorer.progress, total)
     };
-    line += &format!(
-        ", {}",
-        counted(explorer.instances.request_count(), "request")
-    );
+    line += &format!(", {}", counted(explorer.pool.request_count(), "request"));
     // A path is a way to recover items, such as a backup. Omit the count until one is judged, because the service may offer none.
-    let (judged, all) = explorer.judged_paths();
+    let judged = lock(&explorer.judged_paths).len();
     if judged > 0 {
-        line += &format!(", {judged} of {all} paths judged");
+        line += &format!(", {judged} of {} paths judged", RecoveryPath::ALL.len());
     }
     line
 }

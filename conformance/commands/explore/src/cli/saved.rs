@@ -14,7 +14,7 @@ use lookback_reproduce::Reproduction;
 
 use super::args::ExploreArgs;
 use crate::judge::exploration::Exploration;
-use crate::save::{SaveEvent, Saver};
+use crate::save::{SaveEvent, SaveOutcome, Saver};
 
 /// A class of differences that fails the run.
 #[derive(Default)]
@@ -81,18 +81,12 @@ impl Failures {
 
     /// Records the outcome of shrinking and saving one cause.
     pub fn note(&mut self, event: SaveEvent<'_>) {
-        let (cause, path) = match event {
-            SaveEvent::NotReproduced { cause, .. } => (cause.to_string(), None),
-            SaveEvent::Saved { cause, path, .. }
-            | SaveEvent::Merged { cause, path }
-            | SaveEvent::Lookalike { cause, path, .. }
-            | SaveEvent::Other { cause, path }
-            | SaveEvent::NotShrunk { cause, path, .. } => (cause.to_owned(), Some(path.to_owned())),
-        };
+        let cause = event.cause;
+        let path = event.case.map(PathBuf::from);
         // `Other` is a cause that first showed while another was shrunk, so it is not in the list yet.
-        if let SaveEvent::Other { .. } = event {
-            let story = Story::new(Severity::default(), &cause);
-            self.all.push(FailingCause::new(cause.clone(), story));
+        if let SaveOutcome::Other = event.outcome {
+            let story = Story::new(Severity::default(), cause);
+            self.all.push(FailingCause::new(cause.to_owned(), story));
         }
         let Some(failure) = self.all.iter_mut().find(|it| it.cause == cause) else {
             // The list has every cause that fails the run, so this one is a difference that is in doubt.
@@ -100,7 +94,7 @@ impl Failures {
             return;
         };
         failure.case = path;
-        failure.note(event);
+        failure.note(event.outcome);
     }
 
     /// Words the failures, the most important first. Of several with the same title only the first is kept, except with `--verbose`.
@@ -165,29 +159,24 @@ impl FailingCause {
     }
 
     /// Records the pytest file that shrinking has produced, or else why there is none.
-    fn note(&mut self, event: SaveEvent<'_>) {
+    fn note(&mut self, outcome: SaveOutcome<'_>) {
         let story = &mut self.story;
-        match event {
-            SaveEvent::Saved { test, .. } => {
-                self.test = test.map(|(shrunk, path)| SavedTest {
+        match outcome {
+            SaveOutcome::Tested { shrunk, test } => {
+                self.test = Some(SavedTest {
                     shrunk: shrunk.clone(),
-                    path: path.to_owned(),
+                    path: test.to_owned(),
                 });
             }
-            SaveEvent::Merged { path: original, .. }
-            | SaveEvent::Lookalike {
-                lookalike: original,
-                ..
-            } => {
+            SaveOutcome::Observed => {}
+            SaveOutcome::Duplicate { original } => {
                 story.note = format!(" (probably the defect of {})", original.display());
                 // The terminal then lists only the title and the note.
                 story.is_repetition = true;
             }
-            SaveEvent::NotShrunk { why, .. } => story.fact("no test", why),
-            SaveEvent::NotReproduced { .. } => {
-                story.fact("flaky", "its program did not show it again")
-            }
-            SaveEvent::Other { .. } => story.fact("seen", "while another failure was shrunk"),
+            SaveOutcome::NotShrunk { why } => story.fact("no test", why),
+            SaveOutcome::NotReproduced => story.fact("flaky", "its program did not show it again"),
+            SaveOutcome::Other => story.fact("seen", "while another failure was shrunk"),
         }
     }
 

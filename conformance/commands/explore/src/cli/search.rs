@@ -19,6 +19,7 @@ use super::saved::Failures;
 use super::services::Service;
 use super::{Inputs, Session};
 use crate::judge::exploration::Exploration;
+use crate::judge::items::Pair;
 use crate::judge::items::results::CampaignResult;
 use crate::judge::recovery::Summary;
 use crate::judge::sdk::SdkCheck;
@@ -26,7 +27,16 @@ use crate::report::{Report, RunInfo};
 use crate::run::Explorer;
 use crate::save::{self, Drafts, Saver};
 use crate::search::items::explore_saving;
-use crate::settings::{CampaignControl, Settings};
+use crate::settings::{CampaignControl, Plan, Settings};
+
+/// What has run the programs of the search, and runs them again while they are shrunk.
+struct Runners {
+    explorer: Explorer,
+    pair: Pair,
+    plan: Plan,
+    control: Arc<CampaignControl>,
+    monitor: Monitor,
+}
 
 impl Session<'_> {
     /// Explores, and then deletes what is left in the services that outlive the run. Returns the exit status.
@@ -114,17 +124,44 @@ impl Session<'_> {
         run.incidents = self.incidents_of(&run);
         self.report(&mut run, location)?;
 
-        let saver = Saver::new(&save_options, &self.corpus_source, &run);
-        let failures = RefCell::new(Failures::of(&run));
+        let runners = Runners {
+            explorer,
+            pair,
+            plan,
+            control,
+            monitor,
+        };
+        self.shrink_and_conclude(&run, target, &save_options, runners)
+            .await
+    }
+
+    /// Shrinks and saves the failures of `run`, stops the service, and prints the rest of the report. Returns the exit status.
+    async fn shrink_and_conclude(
+        &mut self,
+        run: &Exploration,
+        target: &Service,
+        save_options: &save::Options,
+        mut runners: Runners,
+    ) -> Result<u8, CommandError> {
+        let Runners {
+            explorer,
+            pair,
+            plan,
+            control,
+            monitor,
+        } = &mut runners;
+        let location = target.owned.as_ref().and_then(|it| it.location.as_ref());
+        let saver = Saver::new(save_options, &self.corpus_source, run);
+        let failures = RefCell::new(Failures::of(run));
         let mut save_result = Ok(());
         if !run.items.interrupted {
-            self.restart_time_limit_for_shrinking(&explorer);
-            let saving = saver.save(&explorer, &pair, &plan, &control.ended, |event| {
+            self.restart_time_limit_for_shrinking(explorer);
+            let saving = saver.save(explorer, pair, plan, &control.ended, |event| {
                 failures.borrow_mut().note(event);
             });
             save_result = monitor.watch(|| saver.progress(), saving).await;
         }
-        let clock_error = clock_error(target, &explorer).await;
+        let clock_error = clock_error(target, explorer).await;
         // The service may also have crashed during shrinking, or during the test of its clock just now, or may abort at its stop. If so,
         // the results that `report` has published are out of date, and are replaced.
         target.setup.stop().await;
@@ -138,7 +175,7 @@ impl Session<'_> {
         self.conclude(&run, failures.into_inner(), Some(&saver), location)?;
         save_result?;
 
-        Ok(self.final_status(clock_error, &control, &run))
+        Ok(self.final_status(clock_error, control, &run))
     }
 
     /// The exit status of `run`, unless the service's clock has failed or the user has interrupted.

@@ -1,9 +1,7 @@
 //! Makes the settings of a run from its options, from what its services can do, and from its `--expectations`, the file of known
 //! failures. Runs with and without a baseline both use this.
 //!
-//! A run has two kinds of random programs, each with settings of its own. *Recovery programs* test backups, restores, exports and imports
-//! on the *target*, the service under test. *Item programs* send the same reads and writes to the target and to a *reference* service,
-//! and compare the responses.
+//! The *target* is the service under test. Item programs compare its responses with those of a *reference* service.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,8 +1,6 @@
 //! The results of a whole `lookback explore` run. Its exit status, text and JSON all derive from one outcome.
 //!
-//! A run has two kinds of random programs. *Item programs* send item operations to the service and to the model, and compare the responses.
-//! *Recovery programs* test backups, restores, exports and imports. A *cause* is a class of like differences, and it is *new* if it fails
-//! the run, as opposed to being known or expected.
+//! A *cause* is a class of like differences. It is *new* if it fails the run, as opposed to being known or expected.
 //!
 //! The outcome is unknown if:
 //!

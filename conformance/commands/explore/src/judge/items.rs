@@ -31,7 +31,7 @@ use serde_json::json;
 
 use crate::run::TargetFactory;
 use crate::run::side::{Side, WAIT_MAX};
-use execute::{Difference, ErrorBodies, ProgramResult, execute};
+use execute::{Difference, ProgramResult, execute};
 use known::Matchers;
 use lag::Lockstep;
 use message::EquivalentMessages;
@@ -67,13 +67,14 @@ impl Pair {
         name: &str,
         wait_max: Duration,
     ) -> ProgramResult {
-        // The write that has spoilt each attempt, and what those attempts had found before it.
-        let (mut spoilers, mut seen) = (Vec::new(), Vec::new());
+        // An attempt is spoilt if a retry may have applied a write twice. This has the index of that write for each such attempt.
+        let mut spoilers = Vec::new();
+        let mut earlier_differences = Vec::new();
         let mut prefix = format!("{}-{name}", self.prefix);
         loop {
             let attempt = self.attempt(program, &prefix, wait_max, steady_failure(&spoilers));
             let mut result = Box::pin(attempt).await;
-            result.add_unrepeated(seen);
+            result.add_unrepeated(earlier_differences);
             let Some(write) = result.spoilt_by else {
                 return result;
             };
@@ -82,7 +83,7 @@ impl Pair {
                 result.indeterminate += 1;
                 return result;
             }
-            seen = result.differences;
+            earlier_differences = result.differences;
             prefix = format!("{}-{name}-{}", self.prefix, spoilers.len());
         }
     }
@@ -97,21 +98,15 @@ impl Pair {
     ) -> ProgramResult {
         let reference = Side::new((self.reference)(), prefix).with_wait_max(wait_max);
         let target = Side::new((self.target)(), prefix).with_wait_max(wait_max);
-        // Normally the other fields of two errors, such as `CancellationReasons`, are compared only if their messages match. With
-        // `needs_evidence`, a different message may be tolerated, because nothing shows how DynamoDB words it. The other fields must then
-        // be compared anyway, or a real difference in them would go unnoticed.
-        let error_bodies = if self.matchers.gate().needs_evidence {
-            ErrorBodies::Always
-        } else {
-            ErrorBodies::IfWordedAlike
-        };
+        // Nothing shows how DynamoDB words most messages, so a run that needs evidence lets a different wording pass.
+        let tolerates_wording = self.matchers.gate().needs_evidence;
         let services = Lockstep {
             program,
             equivalent: &self.permitted,
             reference: &reference,
             target: &target,
         };
-        let program_result = execute(services, error_bodies, steady_failure).await;
+        let program_result = execute(services, tolerates_wording, steady_failure).await;
         let is_reachable = program_result.lost.is_none();
         if self.tears_down && is_reachable {
             futures::join!(reference.tear_down(), target.tear_down());

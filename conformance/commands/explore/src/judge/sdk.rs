@@ -9,12 +9,12 @@ mod target;
 mod typed;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use lookback_cases::finding::Tier;
 
 use super::recovery::{Finding, Summary};
-use crate::run::TargetFactory;
+use crate::run::{TargetFactory, lock};
 use crate::settings::Gate;
 
 /// Collects the responses that the SDK cannot parse: for each operation, the first error. Clones share one collection.
@@ -24,7 +24,7 @@ pub struct SdkCheck(Arc<Mutex<BTreeMap<String, String>>>);
 impl SdkCheck {
     /// The first parse error of each operation, by the operation's name.
     fn errors(&self) -> MutexGuard<'_, BTreeMap<String, String>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 
     /// Wraps the targets so that the SDK sends their requests; `None` in a build without the feature.

@@ -48,18 +48,11 @@ impl Agreement {
     }
 }
 
-/// Identifies a request in the reports of all targets.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct RequestId {
-    program: u64,
-    request: String,
-}
-
 /// The targets that gave one response to a request, by name, with their classifications of it.
 type Respondents = BTreeMap<String, Option<Class>>;
 
 /// The requests that showed one cause, each with the targets on which it did.
-type Requests = BTreeMap<RequestId, Respondents>;
+type Requests = BTreeMap<Example, Respondents>;
 
 /// The responses on which at least `targets_min` targets agree: the [undecided](Agreement::is_decided) ones first, and within each half the
 /// most frequent first. The differences in each report are first classified anew by its target's entry in `known`. If a target has no
@@ -110,8 +103,8 @@ fn add_report(
             .and_then(|index| known.causes.get(index));
         let class = classification.map(|it| it.class);
         let requests = requests_by_cause.entry(cause_report.cause).or_default();
-        for Example { program, request } in cause_report.examples {
-            let respondents = requests.entry(RequestId { program, request }).or_default();
+        for example in cause_report.examples {
+            let respondents = requests.entry(example).or_default();
             respondents.insert(report.target.clone(), class);
         }
     }
@@ -124,11 +117,11 @@ fn agreement_for_cause(cause: Cause, requests: Requests, targets_min: usize) -> 
         sides: BTreeMap::new(),
         requests: Vec::new(),
     };
-    for (RequestId { program, request }, respondents) in requests {
+    for (example, respondents) in requests {
         if respondents.len() < targets_min {
             continue;
         }
-        agreement.requests.push(Example { program, request });
+        agreement.requests.push(example);
         for (name, class) in respondents {
             let classes = agreement.sides.entry(name).or_default();
             if !classes.contains(&class) {

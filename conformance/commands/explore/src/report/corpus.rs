@@ -84,9 +84,8 @@ pub(crate) fn write_section(path: &Path, section: &str) -> Result<(), CommandErr
     let to_error = |reason: String| CommandError(format!("{}: {reason}", path.display()));
     lookback_command::update(path, || {
         let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
-        replace_section(&text, table::MARKS, section).ok_or_else(|| {
-        to_error("has no place for it; put <!-- exploration:begin --> and <!-- exploration:end --> on lines of their own".to_owned())
-    })
+        let reason = "has no place for it; put <!-- exploration:begin --> and <!-- exploration:end --> on lines of their own";
+        replace_section(&text, table::MARKS, section).ok_or_else(|| to_error(reason.to_owned()))
     })
 }
 

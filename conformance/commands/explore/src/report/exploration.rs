@@ -1,8 +1,7 @@
 //! Formats the results of a whole run, both recovery and item programs, as text, JSON and JUnit entries. `cli/output.rs` prints the
 //! failures between the opening and the closing of the text.
 //!
-//! Failures are grouped by their symptom, the *cause*, and each cause is one JUnit entry. A cause is *new* if nothing, such as
-//! `--expectations`, excuses it.
+//! Each cause, the symptom by which failures are grouped, is one JUnit entry.
 
 use lookback_gate::causes::{Gate, not_offered};
 use lookback_gate::outcome::{FAILED, NOT_JUDGED};

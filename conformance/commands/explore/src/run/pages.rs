@@ -43,11 +43,11 @@ impl Side {
     pub(super) async fn read_all_pages(&self, step: &ProgramStep, first: Answer) -> Outcome {
         // A body that is no JSON object cannot be given a cursor, so its only response is compared.
         let Ok(Value::Object(request)) = serde_json::from_str::<Value>(&step.text()) else {
-            return Outcome::Answer(Box::new(first));
+            return first.into();
         };
         let read = PagedRead::new(request);
         if read.is_complete_with(&first) || read.segment_count > SEGMENTS_MAX {
-            return Outcome::Answer(Box::new(first));
+            return first.into();
         }
 
         let mut joined = JoinedPages::default();

@@ -7,7 +7,7 @@
 //! A generated program has two forms: [`Drawn`] is what the generator returns, and the *case*, a [`Program`], is the same converted for the
 //! runner. A *fault* is a failure that a program injects on purpose, such as a restart of the service.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 
@@ -106,7 +106,7 @@ impl Explorer {
     }
 
     pub(crate) fn engine(&self, options: Options, reruns: RerunPolicy) -> Engine {
-        Engine::new(self.instances.clone(), options, reruns)
+        Engine::new(self.pool.clone(), options, reruns)
     }
 
     /// Runs cases concurrently. The results are sorted by id.
@@ -261,6 +261,12 @@ impl Execution {
             .iter()
             .flat_map(Findings::counted)
             .collect()
+    }
+
+    /// The steps at which the runner has found something wrong.
+    pub fn failed_steps(&self) -> BTreeSet<usize> {
+        let findings = self.all_findings().iter();
+        findings.filter_map(|it| it.step.index).collect()
     }
 
     /// Whether the program has got past this step of its case.

@@ -5,7 +5,7 @@
 //! A program names its tables by placeholders, such as `${t}`. Each side replaces them by its own names and ARNs before it sends a request.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use lookback_cases::json::Json;
@@ -15,16 +15,15 @@ use lookback_client::ledger::Ledger;
 use lookback_client::retry::{self, Backoff, is_read};
 use lookback_client::wait::grace::Awaited;
 use lookback_client::wait::{Wait, is_active};
-use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_client::{Request, Target, Unreachable};
 use lookback_launch::unfinished::{self, Examination};
 use lookback_protocol::wire::Operation;
 use lookback_reporting::incidents::Incident;
-use lookback_traffic::program::{Body, FIRST_TABLE, Program, ProgramStep, Reading, SECOND_TABLE};
+use lookback_traffic::program::{Body, FIRST_TABLE, ProgramStep, Reading, SECOND_TABLE};
 use serde_json::{Map, Value, json};
 
-use super::batch;
 use super::patience::Patience;
-use crate::judge::items::steps::creation;
+use super::{batch, lock};
 
 /// How long a table may take to become ACTIVE, or deletable, if the caller sets no limit.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(1_800);
@@ -190,8 +189,10 @@ impl Side {
     /// The first server error or lost connection of this step that a retry has got past. Those of its polls are forgotten.
     pub(crate) fn take_setback(&self, step: &ProgramStep) -> Option<Outcome> {
         let setbacks = std::mem::take(&mut *lock(&self.setbacks));
-        let mut of_step = setbacks.into_iter().filter(|it| it.0 == step.operation);
-        of_step.next().map(|(_, outcome)| outcome)
+        let first = setbacks
+            .into_iter()
+            .find(|(operation, _)| *operation == step.operation);
+        first.map(|(_, outcome)| outcome)
     }
 
     /// Advances a movable clock by a pause that the other side has made.
@@ -200,15 +201,6 @@ impl Side {
             // If the service is gone, its next call says so.
             let _ = self.target.wait(pause).await;
         }
-    }
-
-    /// Creates the tables and waits until they are ACTIVE. Returns the responses to CreateTable.
-    pub(crate) async fn prepare(&self, program: &Program) -> Vec<Outcome> {
-        let mut outcomes = Vec::new();
-        for table in &program.tables {
-            outcomes.push(self.call(&creation(table)).await);
-        }
-        outcomes
     }
 
     /// Sends the step's request. If that succeeds, it also waits until a changed table is ACTIVE, resends the unprocessed part of a batch,
@@ -425,18 +417,6 @@ fn may_still_become_active(described: &Outcome) -> bool {
         // The service is down, which the program's next step will report.
         Outcome::Nothing(Unreachable::Refused(_)) => false,
         Outcome::Nothing(_) | Outcome::Pages(_) => true,
-    }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// The raw response, for a quick comparison of bytes.
-pub fn raw(outcome: &Outcome) -> Option<&RawAnswer> {
-    match outcome {
-        Outcome::Answer(answer) => Some(&answer.raw),
-        _ => None,
     }
 }
 

@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use lookback_cases::case::Case;
 use lookback_cases::case::found::Found;
@@ -22,6 +22,7 @@ use lookback_reproduce::{Defect, Failure, Reproduction};
 
 use super::case_file::{SavedFile, files_in, is_as_saved};
 use super::entry::{Entry, Paths};
+use crate::run::lock;
 
 /// How a shrunk finding was saved.
 pub(crate) enum Stored {
@@ -60,7 +61,7 @@ impl Drafts {
     }
 
     pub(crate) fn entries(&self) -> MutexGuard<'_, BTreeMap<String, Entry>> {
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.entries)
     }
 
     /// A copy of the entry with this first cause.

@@ -146,11 +146,8 @@ impl Drafts {
             }
         }
         for (first_cause, other) in merged {
-            for finding in summary
-                .findings
-                .iter_mut()
-                .filter(|it| it.cause == first_cause)
-            {
+            let findings = summary.findings.iter_mut();
+            for finding in findings.filter(|it| it.cause == first_cause) {
                 finding.count += other.count;
                 finding.other_causes.extend(other.causes().cloned());
             }

@@ -4,9 +4,6 @@
 //! A *finding* is one class of failures. It is identified by its *cause*, the symptom by which failures are grouped. Saving it gives a
 //! shrunk case, usually with a pytest file, which is called its *test*. With `--regressions`, the search has already saved the unshrunk
 //! program of each finding in [`Drafts`].
-//!
-//! Findings come from *recovery programs*, which test backups, restores, exports and imports, or from *item programs*, whose responses are
-//! compared with those of a reference service.
 
 mod selection;
 mod shrinking;
@@ -173,13 +170,13 @@ impl<'a> Saver<'a> {
         let mut selected = self.selection.selected.clone();
         // The most important findings come first, and among equally important ones those that are quickest to shrink.
         selected.sort_by_key(|it| (it.rank(), Cost::of(*it)));
-        let mut tasks: Vec<Task<'a>> = selected
-            .into_iter()
-            .map(|candidate| Task {
+        let mut tasks = Vec::new();
+        for candidate in selected {
+            tasks.push(Task {
                 candidate,
                 is_selected: true,
-            })
-            .collect();
+            });
+        }
         // With `--regressions` and `--shrink 0`, the findings are not shrunk, but each should still get a pytest file. Writing one takes a
         // few runs on the service, so it is skipped if `tries_max` is 0, as it is where requests cost money.
         let options = self.options;
@@ -273,7 +270,7 @@ impl<'a> Saver<'a> {
         task: Task<'a>,
         shrinker: &FindingShrinker<'_>,
         stop: &AtomicBool,
-    ) -> Option<(Task<'a>, Shrinking<'a>)> {
+    ) -> Option<(Task<'a>, Shrinking)> {
         if stop.load(Ordering::Relaxed) {
             return None;
         }

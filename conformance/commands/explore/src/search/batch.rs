@@ -34,7 +34,7 @@ pub(super) struct FinishedProgram {
 impl Explorer {
     pub(super) fn batch_size(&self) -> usize {
         // `count_max` is set if Lookback starts a process of the service for each running program.
-        let has_process_to_itself = self.instances.count_max.is_some();
+        let has_process_to_itself = self.pool.count_max.is_some();
         if has_process_to_itself {
             1
         } else {

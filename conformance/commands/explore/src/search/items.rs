@@ -9,9 +9,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use futures::StreamExt as _;
 use lookback_command::Shard;
 
-use super::confirm::items::examine;
+use super::confirm::items::Examiner;
 use crate::judge::items::Pair;
 use crate::judge::items::difference::Kind;
+use crate::judge::items::execute::ProgramResult;
 use crate::judge::items::results::CampaignResult;
 use crate::run::joined;
 use crate::run::side::WAIT_MAX;
@@ -22,20 +23,11 @@ use crate::shrink::Shrunk;
 /// Runs programs until enough calls are compared, the target stays unreachable, or `control` ends the run. Unless
 /// [`Plan::keeps_going`] is set, a difference that is not already known also ends it.
 pub async fn explore(pair: &Pair, plan: &Plan, control: &CampaignControl) -> CampaignResult {
-    explore_shard(pair, plan, Shard::default(), control).await
+    explore_saving(pair, plan, Shard::default(), control, None).await
 }
 
-/// Like [`explore`], for one shard of the programs and its share of the steps.
-pub(crate) async fn explore_shard(
-    pair: &Pair,
-    plan: &Plan,
-    shard: Shard,
-    control: &CampaignControl,
-) -> CampaignResult {
-    explore_saving(pair, plan, shard, control, None).await
-}
-
-/// Like [`explore_shard`]. With `drafts`, the first program that shows each new cause is saved there at once, before any shrinking.
+/// Like [`explore`], for one shard of the programs and its share of the steps. With `drafts`, the first program that shows each new cause
+/// is saved there at once, before any shrinking.
 pub async fn explore_saving(
     pair: &Pair,
     plan: &Plan,
@@ -69,10 +61,7 @@ pub async fn explore_saving(
             break;
         };
         // After Ctrl-C, Lookback itself stops a service that does not answer.
-        let mut differences = program_result.differences.iter();
-        let lacks_answers = program_result.lost.is_some()
-            || differences.any(|it| it.cause.kind == Kind::Unanswered);
-        if lacks_answers && control.ended.load(Ordering::Relaxed) {
+        if lacks_answers(&program_result) && control.ended.load(Ordering::Relaxed) {
             result.interrupted = true;
             break;
         }
@@ -82,23 +71,22 @@ pub async fn explore_saving(
             result.deaths += 1;
         }
         // `unfinished` is work that the service never completed, such as a table that did not become ACTIVE.
-        if let Some(incident) = program_result.unfinished.take() {
-            control.incidents.add(incident);
-        }
-        for incident in program_result.left_out.drain(..) {
+        let unfinished = program_result.unfinished.take();
+        for incident in unfinished
+            .into_iter()
+            .chain(program_result.left_out.drain(..))
+        {
             control.incidents.add(incident);
         }
         if control.confirms && !program_result.differences.is_empty() {
-            let program = plan.program(number);
-            examine(
+            let program = &plan.program(number);
+            let examiner = Examiner {
                 pair,
                 control,
                 number,
-                &program,
-                &mut program_result,
-                &mut result,
-            )
-            .await;
+                program,
+            };
+            examiner.examine(&mut program_result, &mut result).await;
         }
         result.add(pair, number, program_result);
         if let Some(drafts) = drafts {
@@ -114,6 +102,11 @@ pub async fn explore_saving(
     is_done.store(true, Ordering::Relaxed);
     while programs.next().await.is_some() {}
     result
+}
+
+fn lacks_answers(result: &ProgramResult) -> bool {
+    let mut differences = result.differences.iter();
+    result.lost.is_some() || differences.any(|it| it.cause.kind == Kind::Unanswered)
 }
 
 /// Whether the service has stopped responding, or has shown a new cause in a campaign that ends at the first.

@@ -189,7 +189,10 @@ impl<'a> Search<'a> {
             }
         }
         // These probes tell the report what is not offered, but do not add to its numbers of programs and steps.
-        explorer.record_uncounted(self.summary, unsupported);
+        for mut probe in unsupported {
+            probe.is_uncounted = true;
+            explorer.record(self.summary, &probe);
+        }
         Ok(features)
     }
 }

@@ -1,17 +1,13 @@
-//! Adds the result of each recovery program, an [`Execution`], to the [`Summary`] of a run: its findings, and what it has covered. A
-//! *recovery program* is a random program of writes, backups, restores, exports and imports. This file also records the *probes*, the short
-//! programs that test whether the service offers a feature.
-//!
-//! A *recovery path* is a way of getting items back, such as a restore to a point in time. `settings.gate` has the options that decide
-//! which findings fail the run.
+//! Adds the result of each recovery program, an [`Execution`], to the [`Summary`] of a run: its findings, and what it has covered.
+//! `settings.gate` has the options that decide which findings fail the run.
 
 use std::collections::BTreeSet;
 
 use lookback_cases::finding::Tier;
 
 use crate::judge::recovery::{Finding, Summary};
-use crate::run::Explorer;
 use crate::run::recovery::Execution;
+use crate::run::{Explorer, lock};
 
 impl Explorer {
     /// Records the resources that a program could not delete, and, for the progress display, the recovery paths that it judged. This is
@@ -20,10 +16,8 @@ impl Explorer {
         summary
             .leftovers
             .extend_from_slice(&execution.run.leftovers);
-        if let Ok(mut paths) = self.judged_paths.lock() {
-            let judged = execution.recovery_outcomes(&self.settings.gate);
-            paths.extend(judged.iter().filter_map(|it| it.path));
-        }
+        let judged = execution.recovery_outcomes(&self.settings.gate);
+        lock(&self.judged_paths).extend(judged.iter().filter_map(|it| it.path));
     }
 
     /// A summary with nothing but the findings of one program.
@@ -34,14 +28,6 @@ impl Explorer {
             summary.add(finding, gate);
         }
         summary
-    }
-
-    /// Adds the findings and coverage of probes, without counting them as programs of the run.
-    pub(super) fn record_uncounted(&self, summary: &mut Summary, probes: Vec<Execution>) {
-        for mut probe in probes {
-            probe.is_uncounted = true;
-            self.record(summary, &probe);
-        }
     }
 
     /// Adds one program's results to `summary`.

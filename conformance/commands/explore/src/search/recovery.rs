@@ -13,7 +13,7 @@ use futures::stream::FuturesUnordered;
 use lookback_command::CommandError;
 use tokio::time::Instant;
 
-use super::batch::{FinishedBatch, FinishedProgram};
+use super::batch::FinishedBatch;
 use crate::baseline::Builds;
 use crate::draw::Numbered;
 use crate::draw::queue::Queue;
@@ -78,39 +78,11 @@ pub(super) struct Search<'a> {
 
 /// The batches that have started and are not recorded yet, by the numbers of their first programs. They are recorded in that order,
 /// so that the report does not depend on which ends first.
-#[derive(Default)]
-struct Pending {
-    batches: BTreeMap<u64, BatchState>,
-}
+type Pending = BTreeMap<u64, BatchState>;
 
 enum BatchState {
     Running,
     Ended(Vec<Execution>),
-}
-
-impl Pending {
-    fn note_start(&mut self, first_number: u64) {
-        self.batches.insert(first_number, BatchState::Running);
-    }
-
-    fn note_end(&mut self, first_number: u64, results: Vec<Execution>) {
-        self.batches
-            .insert(first_number, BatchState::Ended(results));
-    }
-
-    /// Takes the results of the first batch, if it has ended and precedes `first_waiting`, the first program that has yet to start.
-    fn take_next(&mut self, first_waiting: u64) -> Option<Vec<Execution>> {
-        let mut first = self.batches.first_entry()?;
-        if *first.key() >= first_waiting {
-            return None;
-        }
-        let BatchState::Ended(results) = first.get_mut() else {
-            return None;
-        };
-        let results = std::mem::take(results);
-        first.remove();
-        Some(results)
-    }
 }
 
 impl<'a> Search<'a> {
@@ -135,8 +107,9 @@ impl<'a> Search<'a> {
     fn record_judged_paths(&mut self) {
         let explorer = self.explorer;
         let settings = explorer.settings();
-        self.summary
-            .set_path_coverage(&self.endings, self.option_that_limits_paths());
+        // Every path has a probe, but on a real clock some need long waits.
+        let narrowed_by = (!explorer.has_movable_clock).then_some("--max-wait");
+        self.summary.set_path_coverage(&self.endings, narrowed_by);
         // A path that `--expectations` lists as not offered does not keep the run from passing.
         self.summary.accept_known_gaps(&settings.gate);
 
@@ -153,12 +126,6 @@ impl<'a> Search<'a> {
             has_only_probed.then(|| limiting_option.to_owned());
     }
 
-    /// The option that may be the reason if a path was not judged.
-    fn option_that_limits_paths(&self) -> Option<&'static str> {
-        // Every path has a probe, but on a real clock some need long waits.
-        (!self.explorer.has_movable_clock).then_some("--max-wait")
-    }
-
     /// Runs the probes that have to precede all programs, if there are any.
     async fn schedule(&mut self) -> Result<Schedule<'a>, Abort> {
         let explorer = self.explorer;
@@ -172,17 +139,13 @@ impl<'a> Search<'a> {
     async fn run_batches(&mut self) -> Result<(), Abort> {
         let explorer = self.explorer;
         // List every requested fault, so that the report shows those that were never injected.
-        self.summary.faults = explorer
-            .settings
-            .faults
-            .iter()
-            .map(|fault| (*fault, 0))
-            .collect();
+        let faults = explorer.settings.faults.iter();
+        self.summary.faults = faults.map(|fault| (*fault, 0)).collect();
         let mut schedule = self.schedule().await?;
         // The probes may already have found something.
         self.save_drafts(self.summary);
         // Each batch has a process of the service to itself. `count_max` is `None` if there is only one shared process.
-        let running_max = explorer.instances.count_max.unwrap_or(1);
+        let running_max = explorer.pool.count_max.unwrap_or(1);
         let mut running = FuturesUnordered::new();
         let mut pending = Pending::default();
         loop {
@@ -190,7 +153,7 @@ impl<'a> Search<'a> {
                 && self.may_start_batch()
                 && let Some((number, batch)) = self.next_batch(&mut schedule)
             {
-                pending.note_start(number);
+                pending.insert(number, BatchState::Running);
                 running.push(explorer.run_numbered(number, batch, self.builds));
             }
             // For the progress display.
@@ -202,7 +165,16 @@ impl<'a> Search<'a> {
             let Some(finished) = running.next().await else {
                 break;
             };
-            self.note_end_of_batch(finished?, &mut schedule, &mut pending);
+            let FinishedBatch {
+                first_number,
+                programs,
+            } = finished?;
+            let mut results = Vec::new();
+            for mut program in programs {
+                self.note_end_of_program(program.number, &mut program.execution, &mut schedule);
+                results.push(program.execution);
+            }
+            pending.insert(first_number, BatchState::Ended(results));
             self.record_in_order(&mut pending, schedule.first_waiting());
             // An in-process target never yields, which would starve the signal handling and progress display in this task.
             tokio::task::yield_now().await;
@@ -229,7 +201,7 @@ impl<'a> Search<'a> {
     fn may_start_batch(&self) -> bool {
         !self.explorer.is_interrupted()
             && !self.has_found_enough()
-            && self.explorer.instances.failed_start().is_none()
+            && self.explorer.pool.failed_start().is_none()
     }
 
     /// The number of the next batch's first program, and the batch. After the deadline, only programs that ignore the time limit
@@ -248,24 +220,6 @@ impl<'a> Search<'a> {
             // The time is up. Drop this batch and all other programs except the probes of paths, which still have to run.
             schedule.drop_all_but_paths();
         }
-    }
-
-    fn note_end_of_batch(
-        &mut self,
-        batch: FinishedBatch,
-        schedule: &mut Schedule<'_>,
-        pending: &mut Pending,
-    ) {
-        let mut results = Vec::new();
-        for FinishedProgram {
-            number,
-            mut execution,
-        } in batch.programs
-        {
-            self.note_end_of_program(number, &mut execution, schedule);
-            results.push(execution);
-        }
-        pending.note_end(batch.first_number, results);
     }
 
     /// Handles a program as soon as it ends: updates the progress and the schedule, and saves drafts. Its results are added to the
@@ -312,7 +266,12 @@ impl<'a> Search<'a> {
     /// Adds ended batches to the summary in the order of their numbers. It stops at a batch that is still running, or at `first_waiting`,
     /// the number of the first program that has yet to start.
     fn record_in_order(&mut self, pending: &mut Pending, first_waiting: u64) {
-        while let Some(results) = pending.take_next(first_waiting) {
+        while let Some(mut first) = pending.first_entry()
+            && *first.key() < first_waiting
+            && let BatchState::Ended(results) = first.get_mut()
+        {
+            let results = std::mem::take(results);
+            first.remove();
             // If the run stops at its first finding, drop the later batches that were running concurrently, so that the report is
             // repeatable.
             if self.builds.is_none() && self.has_found_enough() {

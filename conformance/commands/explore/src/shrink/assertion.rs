@@ -109,12 +109,7 @@ pub(crate) async fn failing_case(
 /// The most informative failure in the steps from `first_check` on.
 fn failure_of_checks(findings: &Findings, first_check: usize) -> Option<Failure> {
     let mut failures = Failure::all_of(findings);
-    failures.retain(|it| {
-        it.finding()
-            .step
-            .index
-            .is_some_and(|index| index >= first_check)
-    });
+    failures.retain(|it| it.finding().step.index >= Some(first_check));
     // A wrong `Count` says less than the wrong item that usually comes with it, so it is taken last.
     let is_of_count = |failure: &Failure| failure.finding().pointer() == Some("/Count");
     failures.into_iter().min_by_key(is_of_count)
@@ -145,8 +140,8 @@ impl CaseSteps {
         };
         let check_count = added_reads.len().max(1);
 
-        let mut model = Side::new(Arc::new(Model::new(Default::default())), "model");
-        let calls = run_on(&mut model, shrunk, &added_reads, gaps).await;
+        let model = Side::new(Arc::new(Model::new(Default::default())), "model");
+        let calls = run_on(&model, shrunk, &added_reads, gaps).await;
         let first_check = calls.len().checked_sub(check_count)?;
         let mut setup = Vec::new();
         let mut checks = Vec::new();
@@ -172,15 +167,17 @@ impl CaseSteps {
 
 /// Creates the tables of a program, and sends its steps and then `added_reads`. Returns each request with its outcome.
 async fn run_on(
-    model: &mut Side,
+    model: &Side,
     shrunk: &Shrunk,
     added_reads: &[ProgramStep],
     gaps: Gaps,
 ) -> Vec<(ProgramStep, Outcome)> {
     let program = &shrunk.program;
-    let creations = program.tables.iter().map(creation);
-    let outcomes = model.prepare(program).await;
-    let mut calls: Vec<(ProgramStep, Outcome)> = creations.zip(outcomes).collect();
+    let mut calls = Vec::new();
+    for step in program.tables.iter().map(creation) {
+        let outcome = model.call(&step).await;
+        calls.push((step, outcome));
+    }
     // `difference.step` counts the CreateTable requests first. If it is one of them, the later tables are not needed.
     calls.truncate(shrunk.difference.step + 1);
     for step in program.steps.iter().chain(added_reads) {

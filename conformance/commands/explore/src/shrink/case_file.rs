@@ -27,12 +27,8 @@ pub fn text(shrunk: &Shrunk, target: &str, command: &str) -> String {
     // `difference.step` counts all requests of the program, and those begin with one CreateTable for each table.
     let is_in_create_table = difference.step < program.tables.len();
     let steps = if is_in_create_table {
-        program
-            .tables
-            .iter()
-            .take(difference.step + 1)
-            .map(create_table_step)
-            .collect()
+        let created = program.tables.iter().take(difference.step + 1);
+        created.map(create_table_step).collect()
     } else {
         steps_with_waits(&program.steps)
     };

@@ -27,15 +27,10 @@ pub(super) struct Response<'a> {
     pub body: Value,
 }
 
-/// The segments of the path at which the bodies differ.
-fn path_of(cause: &Cause) -> Vec<&str> {
-    cause.at.split('/').skip(1).collect()
-}
-
 /// Whether the difference is in the items of a Query or Scan, or in their order. The comparison of responses reports the order of an
 /// index under a made-up field, `INDEX_ORDER`.
 pub(super) fn is_about_item_list(cause: &Cause) -> bool {
-    matches!(path_of(cause).first(), Some(&("Items" | INDEX_ORDER)))
+    matches!(cause.outermost_member(), "Items" | INDEX_ORDER)
 }
 
 /// The expectation of the step `check`. `None` if the difference is in a message, and the model's response has none.
@@ -69,7 +64,7 @@ fn message_regex(body: &Value) -> Option<String> {
 /// Adds to `expectation` the part of the model's `body` that has differed.
 fn expect_body(expectation: &mut Value, shrunk: &Shrunk, check: &Value, body: &Value) {
     let cause = &shrunk.difference.cause;
-    let path = path_of(cause);
+    let path: Vec<&str> = cause.at.split('/').skip(1).collect();
     if path == ["Count"] && body.has("Items") {
         // A wrong count usually comes with wrong items, which are more informative, so assert both.
         let items = items_pattern(shrunk, check, body);
@@ -98,7 +93,7 @@ fn expect_body(expectation: &mut Value, shrunk: &Shrunk, check: &Value, body: &V
 fn items_pattern(shrunk: &Shrunk, check: &Value, body: &Value) -> Value {
     let cause = &shrunk.difference.cause;
     let items = body.at("Items");
-    if path_of(cause).first() == Some(&INDEX_ORDER)
+    if cause.outermost_member() == INDEX_ORDER
         && let Some(index) = check.text("/in/IndexName")
         && let Some(sort_key) = index_sort_key(&shrunk.program, check.at("in"), index)
     {

@@ -29,7 +29,7 @@ impl Explorer {
         Limits {
             tries_max,
             has_movable_clock: self.has_movable_clock,
-            has_forced_clock: self.instances.has_forced_clock(),
+            has_forced_clock: self.pool.has_forced_clock(),
             stops,
             progress,
         }
@@ -47,6 +47,6 @@ impl Explorer {
     /// How many findings can be shrunk at once. If each program needs a process of the service to itself, that is the limit on those
     /// processes. If all programs share one, it is the number of jobs.
     pub(crate) fn concurrent_shrinks(&self) -> usize {
-        self.instances.count_max.unwrap_or(self.settings.jobs)
+        self.pool.count_max.unwrap_or(self.settings.jobs)
     }
 }

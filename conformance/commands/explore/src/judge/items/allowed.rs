@@ -14,11 +14,12 @@ use lookback_cases::json::Json;
 use lookback_cases::knowledge::{self, Proviso, States};
 use lookback_client::wait::grace::Awaited;
 use lookback_protocol::wire::Operation;
-use lookback_traffic::program::{Body, ProgramStep, Reading};
+use lookback_traffic::program::ProgramStep;
 use serde_json::{Value, json};
 
 use super::difference::body;
 use super::lag::{Lockstep, Responses};
+use super::steps::immediate_step;
 use crate::run::patience::Patience;
 use crate::run::side::{Outcome, operation_of};
 
@@ -29,13 +30,14 @@ impl Lockstep<'_> {
     /// Sends a step to both services. Of the outcomes that are allowed, the one that is nearest to the target's is expected.
     pub async fn call_within_doubts(self, step: &ProgramStep) -> Responses {
         let is_update = operation_of(step) == Some(Operation::UpdateTable);
-        let before = &match is_update {
-            true => self.description_by_reference(step).await,
-            false => Value::Null,
-        };
+        let mut before = Value::Null;
+        if is_update {
+            before = self.description_by_reference(step).await;
+        }
         let mut responses = self.call(step).await;
         self.repeat_while_refused(step, &mut responses).await;
         if is_update && responses.expected.is_ok() && responses.found.is_ok() {
+            let before = &before;
             let after = &self.description_by_reference(step).await;
             expect_nearest_state(step, &mut responses, States { before, after });
         }
@@ -48,7 +50,7 @@ impl Lockstep<'_> {
     /// The table that a step names. Null if there is none.
     async fn description_by_reference(self, step: &ProgramStep) -> Value {
         let input = json!({ "TableName": input_of(step).at("TableName") });
-        let describe = plain_step(Operation::DescribeTable.name(), input);
+        let describe = immediate_step(Operation::DescribeTable.name(), input);
         let mut response = body(&self.reference.call(&describe).await);
         response.unset("Table").unwrap_or_default()
     }
@@ -76,7 +78,7 @@ impl Lockstep<'_> {
     async fn expect_invalid_action(self, step: &ProgramStep, responses: &mut Responses) {
         let mut input = input_of(step);
         input.unset("ClientRequestToken");
-        let without_token = plain_step(&step.operation, input);
+        let without_token = immediate_step(&step.operation, input);
         let outcome = self.reference.call(&without_token).await;
         if is_invalid(&outcome) {
             responses.expected = outcome;
@@ -121,13 +123,4 @@ fn is_invalid(outcome: &Outcome) -> bool {
 
 fn input_of(step: &ProgramStep) -> Value {
     step.text().parse().unwrap_or_default()
-}
-
-fn plain_step(operation: &str, input: Value) -> ProgramStep {
-    ProgramStep {
-        gap_s: 0,
-        operation: operation.to_owned(),
-        body: Body::Json(input),
-        reading: Reading::Whole,
-    }
 }

@@ -17,8 +17,8 @@ use serde_json::Value;
 
 use super::message::{EquivalentMessages, template};
 use super::normalise::{INDEX_ORDER, Numbers, normalised};
-use super::places::{describe_shape, differing_places, generic_path};
-use crate::run::side::{Outcome, raw};
+use super::places::differing_places;
+use crate::run::side::Outcome;
 
 const HTTP_OK: u16 = 200;
 /// The status of an ordinary rejection, which summaries leave out.
@@ -84,12 +84,15 @@ impl Cause {
         }
     }
 
+    /// The member of the response that `at` lies in, such as `Items` for `/Items/../S`, or `Item` for `(stored)/Item`.
+    pub(crate) fn outermost_member(&self) -> &str {
+        self.at.split('/').nth(1).unwrap_or_default()
+    }
+
     /// Whether `at` lies in a member of the response that holds, counts or orders items. `INDEX_ORDER` is a member that Lookback adds to
     /// the response to a Query of an index, to compare the order of its items.
     fn is_in_items(&self) -> bool {
-        // The outermost member follows the first slash, as in `/Items/../S` or `(stored)/Item`.
-        let outermost_member = self.at.split('/').nth(1).unwrap_or_default();
-        match outermost_member {
+        match self.outermost_member() {
             "Item" | "Items" | "Responses" | "Count" | INDEX_ORDER => true,
             "Attributes" => {
                 // A target that sends `"Attributes": {}` where the reference omits the member returns no wrong data. The two texts are
@@ -144,7 +147,8 @@ pub fn between(
     between_bodies(program, step, expected, found)
 }
 
-/// One cause for each path at which the bodies differ, apart from the type and the message of an error.
+/// One cause for each path at which the bodies differ, apart from the type and the message of an error. Numbers are compared by value.
+/// Only if nothing else differs, their spelling counts, such as `1.0` for `1`.
 pub(super) fn between_bodies(
     program: &Program,
     step: &ProgramStep,
@@ -153,25 +157,30 @@ pub(super) fn between_bodies(
 ) -> Vec<Cause> {
     let expected = without_error_members(expected, body(expected));
     let found = without_error_members(found, body(found));
-    let mut causes = Vec::new();
-    for difference in body_differences(program, step, &expected, &found) {
-        causes.push(Cause {
+    let compare = |numbers: Numbers| {
+        let expected = normalised(program, step, expected.clone(), numbers);
+        let found = normalised(program, step, found.clone(), numbers);
+        differing_paths(&step.operation, &expected, &found)
+    };
+    let mut causes = compare(Numbers::Canonical);
+    if causes.is_empty() && !compare(Numbers::AsWritten).is_empty() {
+        causes.insert(Cause {
             operation: step.operation.clone(),
             kind: Kind::Body,
-            at: difference.at,
-            expected: difference.expected,
-            found: difference.found,
+            at: NUMBER_SPELLING.to_owned(),
+            expected: "normalised".to_owned(),
+            found: "otherwise".to_owned(),
         });
     }
-    causes
+    causes.into_iter().collect()
 }
 
 /// Whether both services have sent the same status and the same bytes.
 fn are_identical(expected: &Outcome, found: &Outcome) -> bool {
-    let (Some(expected), Some(found)) = (raw(expected), raw(found)) else {
+    let (Outcome::Answer(expected), Outcome::Answer(found)) = (expected, found) else {
         return false;
     };
-    expected.status == found.status && expected.body == found.body
+    expected.raw.status == found.raw.status && expected.raw.body == found.raw.body
 }
 
 /// The first respect in which two outcomes differ. [`Kind::Body`] means that at most their bodies do.
@@ -187,24 +196,14 @@ fn kind_of_difference(
         (true, true) => Kind::Body,
         (true, false) => Kind::Refused,
         (false, true) => Kind::Accepted,
-        (false, false) => kind_of_rejections(equivalent, expected, found),
+        (false, false) if status_and_error(expected) != status_and_error(found) => Kind::Error,
+        (false, false)
+            if equivalent.equal(&message_template(expected), &message_template(found)) =>
+        {
+            Kind::Body
+        }
+        (false, false) => Kind::Message,
     }
-}
-
-/// Classifies two rejections by the first thing that differs: the status or error type, then the message. If both match, returns
-/// `Kind::Body`, so that the caller compares the rest of the bodies.
-fn kind_of_rejections(
-    equivalent: &EquivalentMessages,
-    expected: &Outcome,
-    found: &Outcome,
-) -> Kind {
-    if status_and_error(expected) != status_and_error(found) {
-        return Kind::Error;
-    }
-    if !equivalent.equal(&message_template(expected), &message_template(found)) {
-        return Kind::Message;
-    }
-    Kind::Body
 }
 
 /// The body of a response, without the type and the message of its error. Those are compared separately.
@@ -215,38 +214,6 @@ pub(super) fn without_error_members(outcome: &Outcome, mut json: Value) -> Value
         members.retain(|name, _| !["__type", "message", "Message"].contains(&name.as_str()));
     }
     json
-}
-
-/// A path in a response body, with the shape of the value that each service has there.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct BodyDifference {
-    at: String,
-    expected: String,
-    found: String,
-}
-
-/// The paths at which two bodies differ, comparing numbers by value. If there is none, also reports numbers that are only
-/// written differently, such as `1.0` and `1`.
-fn body_differences(
-    program: &Program,
-    step: &ProgramStep,
-    expected: &Value,
-    found: &Value,
-) -> BTreeSet<BodyDifference> {
-    let compare = |numbers: Numbers| {
-        let expected = normalised(program, step, expected.clone(), numbers);
-        let found = normalised(program, step, found.clone(), numbers);
-        differing_paths(&expected, &found)
-    };
-    let mut differences = compare(Numbers::Canonical);
-    if differences.is_empty() && !compare(Numbers::AsWritten).is_empty() {
-        differences.insert(BodyDifference {
-            at: NUMBER_SPELLING.to_owned(),
-            expected: "normalised".to_owned(),
-            found: "otherwise".to_owned(),
-        });
-    }
-    differences
 }
 
 /// The JSON of a response; null if it has none.
@@ -329,16 +296,9 @@ pub(super) fn outcome_of_summary(summary: &str) -> knowledge::Outcome<'_> {
 
 /// The paths at which two bodies differ, with the JSON type on each side. The paths omit the names of tables and attributes and the
 /// positions of items, so wrong strings in two items both become `/Items/../S`, and count once.
-fn differing_paths(expected: &Value, found: &Value) -> BTreeSet<BodyDifference> {
-    let mut differences = BTreeSet::new();
-    for place in differing_places(expected, found) {
-        differences.insert(BodyDifference {
-            at: generic_path(&place.path),
-            expected: describe_shape(place.expected),
-            found: describe_shape(place.found),
-        });
-    }
-    differences
+fn differing_paths(operation: &str, expected: &Value, found: &Value) -> BTreeSet<Cause> {
+    let places = differing_places(expected, found);
+    places.iter().map(|it| it.cause(operation)).collect()
 }
 
 #[cfg(test)]
@@ -351,7 +311,7 @@ mod tests {
     fn each_differing_path_is_reported_once() {
         let expected = json!({ "Count": 1, "Items": [{ "a": { "S": "x" } }, { "b": { "S": "x" } }], "Table": { "Id": "1" } });
         let found = json!({ "Count": 2, "Items": [{ "a": { "S": "y" } }, { "b": { "S": "y" } }], "Table": {} });
-        let differences: Vec<String> = differing_paths(&expected, &found)
+        let differences: Vec<String> = differing_paths("Scan", &expected, &found)
             .into_iter()
             .map(|it| format!("{}: {}, {}", it.at, it.expected, it.found))
             .collect();
@@ -367,6 +327,9 @@ mod tests {
 
     #[test]
     fn json_numbers_are_compared_by_value() {
-        assert!(differing_paths(&json!({ "n": [1, 2.0] }), &json!({ "n": [1.0, 2] })).is_empty());
+        assert!(
+            differing_paths("Scan", &json!({ "n": [1, 2.0] }), &json!({ "n": [1.0, 2] }))
+                .is_empty()
+        );
     }
 }

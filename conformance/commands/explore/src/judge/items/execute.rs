@@ -97,11 +97,9 @@ impl ProgramResult {
     /// Adds the differences of an earlier attempt that this one has not found again.
     pub(super) fn add_unrepeated(&mut self, earlier: Vec<Difference>) {
         for difference in earlier {
-            let mut at_step = self
-                .differences
-                .iter()
-                .filter(|it| it.step == difference.step);
-            if !at_step.any(|it| it.cause == difference.cause) {
+            let is_same =
+                |it: &Difference| it.step == difference.step && it.cause == difference.cause;
+            if !self.differences.iter().any(is_same) {
                 self.different += 1;
                 self.differences.push(difference);
             }
@@ -110,26 +108,17 @@ impl ProgramResult {
     }
 }
 
-/// Says when to compare the rest of two errors of the same type: their members other than the type and the message, such as the reasons of
-/// a cancelled transaction.
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum ErrorBodies {
-    /// Only if their messages are equivalent. Otherwise the message is the only difference that is reported.
-    IfWordedAlike,
-    /// Even if their messages differ. A run that tolerates different wording needs this, or the wording would hide a wrong member.
-    Always,
-}
-
 /// Runs a program on both services, up to the first difference after which their states may differ. At `steady_failure`, the index of a
-/// step, a server error or a lost connection counts as the response, even if a retry gets past it.
+/// step, a server error or a lost connection counts as the response, even if a retry gets past it. With `tolerates_wording`, the other
+/// members of two errors, such as `CancellationReasons`, are compared even if their messages differ, which would otherwise hide them.
 pub(super) async fn execute(
     services: Lockstep<'_>,
-    error_bodies: ErrorBodies,
+    tolerates_wording: bool,
     steady_failure: Option<usize>,
 ) -> ProgramResult {
     let mut comparison = Comparison {
         services,
-        error_bodies,
+        tolerates_wording,
         steady_failure,
         resent_write: None,
         result: ProgramResult::default(),
@@ -157,7 +146,7 @@ struct IndexedStep<'s> {
 /// One program that is running on both services.
 struct Comparison<'a> {
     services: Lockstep<'a>,
-    error_bodies: ErrorBodies,
+    tolerates_wording: bool,
     steady_failure: Option<usize>,
     /// The index of the first write that may have been applied twice.
     resent_write: Option<usize>,
@@ -232,14 +221,14 @@ impl<'a> Comparison<'a> {
 
     /// Sends a step to both services, and reads back the items that it has updated.
     async fn run_step(&mut self, current: IndexedStep<'_>) -> Next {
-        let IndexedStep { index, step } = current;
+        let step = current.step;
         let Responses { expected, found } = self.call(current).await;
         let count_before_call = self.result.differences.len();
         // A read whose wait has been too short is not judged.
         if !is_write(step) && self.stop_if_timed_out() == Next::Stop {
             return Next::Stop;
         }
-        let next = self.compare_call(index, self.exchange(step, &expected, &found));
+        let next = self.compare_call(current, self.exchange(step, &expected, &found));
         if next == Next::Stop || self.stop_if_timed_out() == Next::Stop {
             return Next::Stop;
         }
@@ -336,11 +325,7 @@ impl<'a> Comparison<'a> {
 
     /// Counts and compares one call. The program stops if the services may now hold different items, or if the target has
     /// throttled the call or cannot be connected to.
-    fn compare_call(&mut self, index: usize, exchange: Exchange<'_>) -> Next {
-        let current = IndexedStep {
-            index,
-            step: exchange.request,
-        };
+    fn compare_call(&mut self, current: IndexedStep<'_>, exchange: Exchange<'_>) -> Next {
         self.result.steps += 1;
         self.result.coverage.add(current.step, exchange.expected);
         if self.is_throttled(exchange) {
@@ -389,7 +374,7 @@ impl<'a> Comparison<'a> {
         self.note_for_comparing_builds(current, OWN_CALL, parts);
         // Add these causes only after `wrong_parts`, which takes the kind of the first cause for that of all.
         let is_reworded = causes.iter().any(|it| it.kind == Kind::Message);
-        if is_reworded && self.error_bodies == ErrorBodies::Always {
+        if is_reworded && self.tolerates_wording {
             causes.extend(between_bodies(
                 self.services.program,
                 current.step,
@@ -412,16 +397,14 @@ impl<'a> Comparison<'a> {
 
     /// Stops the program if either service has given up waiting for a table. Its later responses would then mean nothing.
     fn stop_if_timed_out(&mut self) -> Next {
-        let Some(why) = self
-            .services
-            .target
-            .timed_out()
-            .or(self.services.reference.timed_out())
-        else {
+        let Lockstep {
+            target, reference, ..
+        } = self.services;
+        let Some(why) = target.timed_out().or(reference.timed_out()) else {
             return Next::Continue;
         };
         self.result.timed_out = Some(format!("{why}; raise --max-wait"));
-        self.result.unfinished = self.services.target.unfinished().cloned();
+        self.result.unfinished = target.unfinished().cloned();
         Next::Stop
     }
 
@@ -509,9 +492,5 @@ fn may_have_written_differently(cause: &Cause) -> bool {
 
 /// Whether the difference is in a member of the body that shows what a service has stored, or has left unprocessed.
 fn is_in_stored_items(cause: &Cause) -> bool {
-    let member = cause.at.split('/').nth(1);
-    matches!(
-        member,
-        Some("Item" | "Items" | "Attributes" | "UnprocessedItems")
-    )
+    ["Item", "Items", "Attributes", "UnprocessedItems"].contains(&cause.outermost_member())
 }

@@ -135,9 +135,9 @@ impl Lockstep<'_> {
 
 /// Whether a member has another value, as it has if the read has passed over other items than it should.
 fn is_count_of_other_items(cause: &Cause) -> bool {
-    match cause.at.split('/').nth(1) {
-        Some("ScannedCount" | "ConsumedCapacity") => cause.expected == cause.found,
-        Some("LastEvaluatedKey") => true,
+    match cause.outermost_member() {
+        "ScannedCount" | "ConsumedCapacity" => cause.expected == cause.found,
+        "LastEvaluatedKey" => true,
         _ => false,
     }
 }

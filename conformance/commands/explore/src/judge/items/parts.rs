@@ -21,7 +21,7 @@ use super::difference::{
     Cause, Kind, NUMBER_SPELLING, Rejection, body, rejection, without_error_members,
 };
 use super::normalise::{Numbers, normalised};
-use super::places::{ANY, describe_shape, generic_path};
+use super::places::{ANY, DifferingPlace};
 use crate::run::side::{Outcome, Side, operation_of};
 
 /// The members that identify an element in the lists of a response, such as the indexes or tags of a table.
@@ -310,15 +310,15 @@ impl PartsWalk<'_> {
     /// Adds the current place as a wrong part.
     fn add(&mut self, damage: Damage, expected: Option<&Value>, found: Option<&Value>) {
         let shown = |value: Option<&Value>| value.map_or("nothing".to_owned(), Value::to_string);
+        let path = self.path.clone();
+        let place = DifferingPlace {
+            path,
+            expected,
+            found,
+        };
         self.parts.push(Part {
             address: self.address.clone(),
-            cause: Cause {
-                operation: self.operation.to_owned(),
-                kind: Kind::Body,
-                at: generic_path(&self.path),
-                expected: describe_shape(expected),
-                found: describe_shape(found),
-            },
+            cause: place.cause(self.operation),
             expected: format!("/{}: {}", self.address.join("/"), shown(expected)),
             found: shown(found),
             rejection: None,

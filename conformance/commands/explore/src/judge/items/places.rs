@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::difference::{Cause, Kind};
 use super::normalise::INDEX_ORDER;
 
 /// The segment of a path that stands for any element of a list, or for any table name.
@@ -35,6 +36,19 @@ pub(crate) struct DifferingPlace<'v> {
     pub path: Vec<String>,
     pub expected: Option<&'v Value>,
     pub found: Option<&'v Value>,
+}
+
+impl DifferingPlace<'_> {
+    /// The class of this difference in the responses to `operation`.
+    pub(super) fn cause(&self, operation: &str) -> Cause {
+        Cause {
+            operation: operation.to_owned(),
+            kind: Kind::Body,
+            at: generic_path(&self.path),
+            expected: describe_shape(self.expected),
+            found: describe_shape(self.found),
+        }
+    }
 }
 
 /// The innermost places at which two bodies differ. Lists of different lengths differ as a whole.
@@ -119,7 +133,7 @@ fn is_table_name(segment: &str) -> bool {
 }
 
 /// Describes a value by its JSON type, so that the description does not depend on the data.
-pub(crate) fn describe_shape(value: Option<&Value>) -> String {
+fn describe_shape(value: Option<&Value>) -> String {
     match value {
         None => "nothing".to_owned(),
         Some(Value::Object(members)) if members.is_empty() => "{}".to_owned(),

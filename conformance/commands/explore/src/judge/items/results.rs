@@ -31,7 +31,7 @@ pub struct Occurrences {
 }
 
 /// A request to which the two services responded differently.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Example {
     /// The number of the program.
     pub program: u64,

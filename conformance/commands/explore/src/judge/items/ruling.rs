@@ -120,10 +120,9 @@ impl Cause {
 
     /// The pointer to the member of DynamoDB's response that `at` lies in, and how that member differs.
     fn differing_member(&self) -> (String, Deviation) {
-        let outermost = self.at.split('/').nth(1).unwrap_or_default();
         // Lookback itself adds two members to a response: one for the order of the items of an index, and one for a read whose pages
         // never end. Each gets the ruling of the real member that it is about.
-        match outermost {
+        match self.outermost_member() {
             INDEX_ORDER => ("/Items".to_owned(), Deviation::Value),
             NO_LAST_PAGE => ("/LastEvaluatedKey".to_owned(), Deviation::Value),
             _ => self.differing_real_member(),

@@ -1,6 +1,5 @@
-//! Builds the extra requests that running an item program needs, and tells writes from reads. An *item program* is a random sequence of
-//! calls such as PutItem and Query, which is sent both to the reference and to the service under test. The extra requests create its
-//! tables, and read back what it has updated.
+//! Builds the extra requests that an item program needs, which create its tables and read back what it has updated. Also tells writes
+//! from reads.
 
 use lookback_cases::json::Json as _;
 use lookback_protocol::wire::Operation;
@@ -10,10 +9,10 @@ use serde_json::{Value, json};
 use crate::run::side::operation_of;
 
 /// A step that no wait precedes, and whose whole response is compared.
-fn immediate_step(operation: Operation, body: Value) -> ProgramStep {
+pub(super) fn immediate_step(operation: &str, body: Value) -> ProgramStep {
     ProgramStep {
         gap_s: 0,
-        operation: operation.name().to_owned(),
+        operation: operation.to_owned(),
         body: Body::Json(body),
         reading: Reading::Whole,
     }
@@ -21,7 +20,7 @@ fn immediate_step(operation: Operation, body: Value) -> ProgramStep {
 
 /// The step that creates one of the tables of a program.
 pub(crate) fn creation(table: &Value) -> ProgramStep {
-    immediate_step(Operation::CreateTable, table.clone())
+    immediate_step(Operation::CreateTable.name(), table.clone())
 }
 
 /// GetItem requests for the items that a step updates. They are sent right after the step, so that a wrongly stored item is blamed on the
@@ -45,7 +44,7 @@ pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
             continue;
         };
         let read = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
-        reads.push(immediate_step(Operation::GetItem, read));
+        reads.push(immediate_step(Operation::GetItem.name(), read));
     }
     reads
 }

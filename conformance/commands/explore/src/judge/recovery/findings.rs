@@ -69,10 +69,13 @@ impl Execution {
 
     /// A finding for each difference in a step, except those that may be mere consequences of an earlier one.
     fn findings_of_steps(&self, gate: &Gate) -> Vec<Finding> {
-        let failures: Vec<Failure> = self.run.failure.iter().flat_map(Failure::all_of).collect();
+        let Some(observed) = &self.run.failure else {
+            return Vec::new();
+        };
+        let failures = Failure::all_of(observed);
         let mut findings: Vec<Finding> = Vec::new();
         let mut first_loss: Option<FailedStep<'_>> = None;
-        for difference in self.differences() {
+        for difference in of_literal_items(observed, &self.program) {
             let follows_loss = first_loss
                 .as_ref()
                 .is_some_and(|loss| loss.difference.step != difference.step);
@@ -94,14 +97,6 @@ impl Execution {
             findings.push(finding);
         }
         findings
-    }
-
-    /// All differences that the runner has found, in the order of their steps.
-    fn differences(&self) -> Vec<StepDifference> {
-        match &self.run.failure {
-            None => Vec::new(),
-            Some(failure) => of_literal_items(failure, &self.program),
-        }
     }
 
     /// The verdict and the reason, if the program ended inconclusively: it neither passed nor failed.

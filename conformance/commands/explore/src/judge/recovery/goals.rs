@@ -59,11 +59,7 @@ impl Execution {
     /// The goals that this program has reached. Each goal spans the steps from a request to the check of its result. It is reached if
     /// the program got past the last of those steps, or failed at any of them.
     pub(crate) fn reached_goals(&self) -> BTreeSet<Goal> {
-        let failed_steps: Vec<usize> = self
-            .all_findings()
-            .iter()
-            .filter_map(|finding| finding.step.index)
-            .collect();
+        let failed_steps = self.failed_steps();
         let mut reached = BTreeSet::new();
         for (goal, steps) in self.program.script.goals() {
             let has_failed_within = failed_steps.iter().any(|step| steps.contains(step));

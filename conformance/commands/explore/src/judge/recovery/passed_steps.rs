@@ -4,8 +4,6 @@
 //! the expectations also record which steps of each program have passed, and a listed cause that has *spread* to such a step gets a cause
 //! of its own. A program is known by a checksum of its steps, so a record never applies to a program of another seed or other options.
 
-use std::collections::BTreeSet;
-
 use lookback_engine::Explanation;
 
 use super::Finding;
@@ -22,11 +20,7 @@ impl Execution {
         if self.case.faults().next().is_some() {
             return None;
         }
-        let failed: BTreeSet<usize> = self
-            .all_findings()
-            .iter()
-            .filter_map(|it| it.step.index)
-            .collect();
+        let failed = self.failed_steps();
         let mut marks = String::new();
         for step in 0..self.case.steps.len() {
             let has_passed = self.has_passed(step) && !failed.contains(&step);

@@ -58,20 +58,18 @@ impl Execution {
         for (step, (origin, action)) in self.program.origins().zip(&self.case.steps).enumerate() {
             let own_losses: Vec<&Finding> =
                 losses.iter().filter(|it| it.step == Some(step)).collect();
-            for (path, returned) in outcomes_of_blamed_paths(&own_losses) {
+            let mut add = |path, returned| {
                 judged.push(JudgedRecovery {
                     path,
                     origin,
                     returned,
-                });
+                })
+            };
+            for (path, returned) in outcomes_of_blamed_paths(&own_losses) {
+                add(path, returned);
             }
             if own_losses.is_empty() && self.lacks_manifest_at(step) {
-                let path = origin.path;
-                judged.push(JudgedRecovery {
-                    path,
-                    origin,
-                    returned: Returned::Nothing,
-                });
+                add(origin.path, Returned::Nothing);
                 continue;
             }
             // A step whose wrong items were dismissed as a possible consequence of an earlier loss counts as neither right nor wrong.
@@ -80,22 +78,24 @@ impl Execution {
                 continue;
             }
             if self.has_passed(step) && shows_right_items(origin, action, &own_losses) {
-                judged.push(JudgedRecovery {
-                    path: origin.path,
-                    origin,
-                    returned: Returned::RightItems,
-                });
+                add(origin.path, Returned::RightItems);
             }
         }
         judged
     }
 
+    /// Whether this step has found an export without its manifest.
     fn lacks_manifest_at(&self, step: usize) -> bool {
-        let is_at_step =
-            |it: &finding::Finding| it.assertion.as_ref().is_some_and(|it| it.step == step);
-        let mut of_fields = self.run.trail.further_findings.iter();
-        of_fields.any(|it| is_at_step(it) && it.lacks_manifest())
+        let step_of = |wrong: &finding::Finding| Some(wrong.assertion.as_ref()?.step);
+        let mut wrong_fields = self.run.trail.further_findings.iter();
+        wrong_fields.any(|it| step_of(it) == Some(step) && it.lacks_manifest())
     }
+}
+
+/// The path whose items the step of `finding` compares.
+fn compared_path(case: &Program, finding: &finding::Finding) -> Option<RecoveryPath> {
+    let index = finding.step.index?;
+    RecoveryPath::of_compared_items(case, index, case.steps.get(index)?)
 }
 
 /// What each path that is blamed in `losses` returned. The key `None` is the live table. If a path has several losses, the first
@@ -174,23 +174,14 @@ impl Summary {
     /// Counts a failing saved case, once in the row of each path (or the live table) that its `findings` blame for lost or wrong items.
     pub(crate) fn count_saved_failure(&mut self, case: &Program, findings: &Findings) {
         // For each blamed row, whether any of its findings shows wrong items. Otherwise it has returned no items at all.
-        let mut blamed_rows = BTreeMap::new();
+        let mut blamed_rows: BTreeMap<&'static str, bool> = BTreeMap::new();
         for finding in findings.counted() {
             if finding.tier() == Some(Tier::Data) && finding.blamed != Blamed::Unjudged {
-                let has_wrong_items = blamed_rows
-                    .entry(row_name(finding.recovery_path()))
-                    .or_insert(false);
-                *has_wrong_items |= finding.shows_wrong_items();
+                let row = row_name(finding.recovery_path());
+                *blamed_rows.entry(row).or_default() |= finding.shows_wrong_items();
             } else if finding.lacks_manifest() {
-                let step = finding
-                    .step
-                    .index
-                    .and_then(|it| Some((it, case.steps.get(it)?)));
-                let path = step
-                    .and_then(|(index, step)| RecoveryPath::of_compared_items(case, index, step));
-                blamed_rows
-                    .entry(row_name(path.or(Some(RecoveryPath::Export))))
-                    .or_insert(false);
+                let path = compared_path(case, finding).unwrap_or(RecoveryPath::Export);
+                blamed_rows.entry(path.display_name()).or_default();
             }
         }
         for (name, has_wrong_items) in blamed_rows {

@@ -37,7 +37,7 @@ const WORD_BYTES_MAX: usize = 19;
 const FIELD_WORD_BYTES_MAX: usize = 40;
 
 /// A class of failures that differ from the expected behaviour in the same way.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Finding {
     /// Its severity: wrong data, other behaviour, or only wording.
@@ -253,10 +253,10 @@ impl Finding {
         let is_new = self.is_new || other.is_new;
         let mut causes: BTreeSet<String> = self.causes().chain(other.causes()).cloned().collect();
         // The example has to be one with the evidence that fails the run.
-        let is_better = match (self.weight.is_firm(), other.weight.is_firm()) {
-            (false, true) => true,
-            (true, false) => false,
-            _ => other.is_simpler_than(self),
+        let is_better = if self.weight.is_firm() == other.weight.is_firm() {
+            other.is_simpler_than(self)
+        } else {
+            other.weight.is_firm()
         };
         if is_better {
             *self = other;
@@ -282,27 +282,11 @@ impl Finding {
         Self {
             tier,
             cause,
-            other_causes: BTreeSet::new(),
-            clause: String::new(),
             detail,
             count: 1,
             is_new: true,
             weight: Weight::Firm,
-            is_excused: false,
-            whole: None,
-            step: None,
-            is_of_live_table: false,
-            failure: None,
-            title: None,
-            heading: None,
-            replayed: None,
-            is_flaky: false,
-            company: Vec::new(),
-            path: None,
-            has_wrong_items: false,
-            symptom: None,
-            has_spread: false,
-            fault: None,
+            ..Self::default()
         }
     }
 }

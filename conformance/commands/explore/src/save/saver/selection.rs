@@ -4,8 +4,7 @@
 //! Suppose that a run has found missing items in a backup, extra items in a backup, and a wrong error of UpdateItem, and may shrink two
 //! findings. It takes the first and the third, because the second is probably the same defect as the first.
 //!
-//! Findings come from *recovery programs*, which back up, restore, export and import tables, and from *item programs*, which read and write
-//! items. A finding's *cause* is the text that identifies its symptom. `Drafts` holds the cases that the search has already saved.
+//! A finding's *cause* is the text that identifies its symptom. `Drafts` holds the cases that the search has already saved.
 
 use std::collections::BTreeSet;
 
@@ -107,7 +106,7 @@ impl<'a> SaveQueue<'a> {
         }
 
         let mut recovery = Split::by_kind(recovery);
-        // One defect of a recovery often has several causes (see `Kind`), so by default only one of each kind is shrunk, even if places
+        // One defect of a recovery often has several causes (see `DefectKey`), so by default only one of each kind is shrunk, even if places
         // stay free. The option is about those kinds only: repeats of item programs may always take the places that are left.
         if !options.repeats_kinds {
             others.append(&mut recovery.repeats);

@@ -21,7 +21,7 @@ use crate::shrink::assertion::Gaps;
 use crate::shrink::{Shrunk, shrink, shrink_until};
 
 /// The result of shrinking a finding.
-pub(super) enum Shrinking<'a> {
+pub(super) enum Shrinking {
     Done {
         entry: Box<Entry>,
         shrunk: Box<Reproduction>,
@@ -36,7 +36,7 @@ pub(super) enum Shrinking<'a> {
     /// The shrunk item program is saved as a case that only records the responses.
     Observed(Box<Shrunk>),
     /// The item program has not shown its difference again.
-    Vanished(&'a CauseReport),
+    Vanished,
 }
 
 pub(super) struct FindingShrinker<'s> {
@@ -56,11 +56,11 @@ pub(super) struct FindingShrinker<'s> {
 
 impl FindingShrinker<'_> {
     /// Shrinks the finding `candidate` in at most `tries_max` attempts. `None` if it has no case to shrink.
-    pub async fn shrink<'a>(
+    pub async fn shrink(
         &self,
-        candidate: UnshrunkFinding<'a>,
+        candidate: UnshrunkFinding<'_>,
         tries_max: u32,
-    ) -> Option<Shrinking<'a>> {
+    ) -> Option<Shrinking> {
         let draft = self.drafts.entry(&candidate.cause());
         let entry = match (candidate, draft) {
             (UnshrunkFinding::Recovery(_), Some(draft)) if draft.is_from_earlier_run => draft,
@@ -78,17 +78,13 @@ impl FindingShrinker<'_> {
     }
 
     /// Shrinks the difference of an item program that has no draft.
-    async fn shrink_item_program<'a>(
-        &self,
-        report: &'a CauseReport,
-        tries_max: u32,
-    ) -> Option<Shrinking<'a>> {
+    async fn shrink_item_program(&self, report: &CauseReport, tries_max: u32) -> Option<Shrinking> {
         let (number, _request) = report.first();
         // With no tries, `shrink` only reruns the program and truncates it after the difference.
         let no_tries = 0;
         let Some(whole) = shrink(self.pair, self.plan, number, &report.cause, no_tries).await
         else {
-            return Some(Shrinking::Vanished(report));
+            return Some(Shrinking::Vanished);
         };
         // Convert the item program to a case, with its waits between calls (its gaps).
         let entry = Entry::of_difference(
@@ -114,21 +110,22 @@ impl FindingShrinker<'_> {
         );
         Some(match shrunk.await {
             Some(shrunk) => Shrinking::Observed(Box::new(shrunk)),
-            None => Shrinking::Vanished(report),
+            None => Shrinking::Vanished,
         })
     }
 
     /// `None` if the entry is not a valid case.
-    async fn shrink_entry<'a>(
+    async fn shrink_entry(
         &self,
         candidate: UnshrunkFinding<'_>,
         entry: Entry,
         tries_max: u32,
-    ) -> Option<Shrinking<'a>> {
+    ) -> Option<Shrinking> {
         let case = entry.case_for_shrinker()?;
         let entry = Box::new(entry);
         let circumstances = &entry.program.circumstances;
-        // Its candidates would stand in for its company, and so each would need a new process.
+        // The failure needs other programs to have run on its process. The shrinker's earlier tries would take their place, so each
+        // try would need a new process.
         if !circumstances.company.is_empty() {
             return Some(Shrinking::Failed {
                 entry,
@@ -151,19 +148,18 @@ impl FindingShrinker<'_> {
                 });
             }
         };
-        let Some(program) = entry
-            .shrunk_program(&shrunk)
-            .filter(|_| candidate.is_recovery())
-        else {
+        if !candidate.is_recovery() {
+            return Some(Shrinking::Done { entry, shrunk });
+        }
+        let Some(program) = entry.shrunk_program(&shrunk) else {
             return Some(Shrinking::Done { entry, shrunk });
         };
-        if !Box::pin(
-            self.explorer
-                .holds_by_itself(&program, &shrunk.failure, shrunk.is_flaky),
-        )
-        .await
-        {
-            // Shrinking has drifted to something that is no defect, or that needs what earlier tries have left. The search has confirmed the whole case, so keep that.
+        let holds = self
+            .explorer
+            .holds_by_itself(&program, &shrunk.failure, shrunk.is_flaky);
+        if !Box::pin(holds).await {
+            // Shrinking has drifted to something that is no defect, or that needs what earlier tries have left. The search has confirmed
+            // the whole case, so keep that.
             return Some(Shrinking::Failed {
                 entry,
                 why: NotReproduced::ByService,
@@ -190,7 +186,7 @@ impl FindingShrinker<'_> {
         why: &NotReproduced,
     ) -> bool {
         if matches!(why, NotReproduced::ByModel) {
-            let identities = self.explorer.instances.identities();
+            let identities = self.explorer.pool.identities();
             if model_failure(&entry.program, identities).await.is_some() {
                 return false;
             }
@@ -212,10 +208,8 @@ impl FindingShrinker<'_> {
             return false;
         }
         let has_passed = async |time_s| {
-            let result = self
-                .explorer
-                .run_case(at_time_of_day(program.clone(), Some(time_s)))
-                .await;
+            let moved = at_time_of_day(program.clone(), Some(time_s));
+            let result = self.explorer.run_case(moved).await;
             result.is_some_and(|it| it.verdict == Verdict::Pass)
         };
         // A failure that comes and goes is not mistaken for one of the hour.

@@ -1,4 +1,4 @@
-//! The last stage of `Saver`: writes the result of shrinking a finding, and reports it as an [`SaveEvent`].
+//! The last stage of `Saver`: writes the result of shrinking a finding, and reports it as a [`SaveEvent`].
 //!
 //! A *regression* is a case that passes on the reference model and fails on the service, and that has *evidence*: a documented rule of
 //! DynamoDB (a *clause*) or a recorded AWS response shows the service to be wrong. It goes into the folder that later runs replay. Any
@@ -17,7 +17,7 @@ use super::selection::UnshrunkFinding;
 use super::shrinking::Shrinking;
 use crate::judge::exploration::Exploration;
 use crate::save::drafts::Stored;
-use crate::save::{Drafts, Entry, Options, SaveEvent, internal_error};
+use crate::save::{Drafts, Entry, Options, SaveEvent, SaveOutcome, internal_error};
 use crate::settings::Gate;
 use crate::shrink::{Shrunk, case_file};
 
@@ -37,7 +37,7 @@ impl CaseWriter<'_> {
     pub fn write(
         &self,
         candidate: UnshrunkFinding<'_>,
-        result: Shrinking<'_>,
+        result: Shrinking,
     ) -> Result<(), CommandError> {
         let cause = &candidate.cause();
         let has_evidence = candidate.has_evidence();
@@ -66,15 +66,19 @@ impl CaseWriter<'_> {
             // No case can assert this difference of an item program.
             Shrinking::Observed(shrunk) => self.write_observed(cause, &shrunk),
             // The item program did not show its difference again, so there is nothing to write.
-            Shrinking::Vanished(report) => {
-                let (program, _request) = report.first();
-                (self.observe)(SaveEvent::NotReproduced {
-                    cause: &report.cause,
-                    program,
-                });
+            Shrinking::Vanished => {
+                self.report(cause, None, SaveOutcome::NotReproduced);
                 Ok(())
             }
         }
+    }
+
+    fn report(&self, cause: &str, case: Option<&Path>, outcome: SaveOutcome<'_>) {
+        (self.observe)(SaveEvent {
+            cause,
+            case,
+            outcome,
+        });
     }
 
     /// Saves a shrunk regression, and any different defects that the shrinker found along the way.
@@ -93,8 +97,7 @@ impl CaseWriter<'_> {
             }
         }
         let stored = self.drafts.store(entry, shrunk, self.corpus)?;
-        let is_regression = true;
-        (self.observe)(SaveEvent::of_stored(cause, &stored, shrunk, is_regression));
+        self.report(cause, Some(stored.case()), stored.outcome(shrunk));
         for other in others {
             self.write_other(other)?;
         }
@@ -109,10 +112,7 @@ impl CaseWriter<'_> {
         let cause = other.title.clone();
         let path = other.write_case(&self.drafts.folder)?;
         self.drafts.note(other);
-        (self.observe)(SaveEvent::Other {
-            cause: &cause,
-            path: &path,
-        });
+        self.report(&cause, Some(&path), SaveOutcome::Other);
         Ok(())
     }
 
@@ -136,13 +136,8 @@ impl CaseWriter<'_> {
     ) -> Result<(), CommandError> {
         let folder = self.drafts.folder.unconfirmed();
         let paths = entry.write(shrunk, &folder, self.corpus, &self.drafts.command)?;
-        let is_regression = false;
-        (self.observe)(SaveEvent::of_stored(
-            cause,
-            &Stored::Own(paths),
-            shrunk,
-            is_regression,
-        ));
+        let stored = Stored::Own(paths);
+        self.report(cause, Some(stored.case()), stored.outcome(shrunk));
         Ok(())
     }
 
@@ -177,7 +172,7 @@ impl CaseWriter<'_> {
 
     fn report_not_shrunk(&self, cause: &str, path: &Path, why: &NotReproduced) {
         let why = &why.to_string();
-        (self.observe)(SaveEvent::NotShrunk { cause, path, why });
+        self.report(cause, Some(path), SaveOutcome::NotShrunk { why });
     }
 
     /// Saves an item program as a case that only records the responses.
@@ -185,17 +180,9 @@ impl CaseWriter<'_> {
         let service = self.options.target.as_deref().unwrap_or("The service");
         let text = case_file::text(shrunk, service, &self.drafts.command);
         let file_name = case_file::name(self.options.target(), shrunk) + ".json";
-        let path = write_new(
-            &self.drafts.folder.unconfirmed().path.join(file_name),
-            &text,
-        )?;
-        (self.observe)(SaveEvent::Saved {
-            cause,
-            path: &path,
-            steps: shrunk.program.steps.len(),
-            test: None,
-            is_regression: false,
-        });
+        let folder = self.drafts.folder.unconfirmed();
+        let path = write_new(&folder.path.join(file_name), &text)?;
+        self.report(cause, Some(&path), SaveOutcome::Observed);
         Ok(())
     }
 }

@@ -22,15 +22,26 @@ use lookback_engine::{Explanation, Recheck, Ruling};
 use lookback_reproduce::Failure;
 
 use crate::judge::recovery::Finding;
-use crate::run::Explorer;
 use crate::run::recovery::{Execution, explanation, model_failure};
+use crate::run::{Explorer, lock};
 use crate::save::Entry;
 
 /// How many reruns have to confirm that a listed cause has spread.
 const RERUNS_OF_SPREAD_CAUSE: usize = 6;
 
-/// An explanation, with the words for a failure that it leaves unjudged.
-type Explained = (Explanation, String);
+/// What the examination of a failure has shown.
+struct Explained {
+    explanation: Explanation,
+    /// What the report says if that leaves the failure unjudged.
+    why: String,
+}
+
+impl Explained {
+    fn new(explanation: Explanation, why: impl Into<String>) -> Self {
+        let why = why.into();
+        Self { explanation, why }
+    }
+}
 
 impl Explorer {
     /// Examines each cause of the program that would fail the run, and stores its explanation in `execution`. If a finding can be
@@ -39,6 +50,7 @@ impl Explorer {
         let gate = &self.settings.gate;
         let mut seen_causes = BTreeSet::new();
         let mut findings = execution.findings(gate);
+        // A cause that has so far only come and gone is examined again.
         let is_open = |cause: &str| {
             matches!(
                 self.explanation_of(cause),
@@ -59,7 +71,8 @@ impl Explorer {
             .map(|it| self.examine_finding(execution, it));
         let explained = futures::future::try_join_all(examinations).await?;
 
-        for (Finding { cause, .. }, (explanation, why)) in findings.into_iter().zip(explained) {
+        for (Finding { cause, .. }, explained) in findings.into_iter().zip(explained) {
+            let Explained { explanation, why } = explained;
             let seed = self.settings.seed;
             let reason = match explanation {
                 Explanation::FailsOnModel => format!(
@@ -69,7 +82,9 @@ impl Explorer {
             };
             match explanation.ruling() {
                 Ruling::Stands => self.note_explanation(&cause, &explanation),
-                Ruling::NotJudged => drop(execution.not_judged.get_or_insert(reason)),
+                Ruling::NotJudged => {
+                    execution.not_judged.get_or_insert(reason);
+                }
                 Ruling::Withdrawn => {}
             }
             execution.explanations.insert(cause, explanation);
@@ -78,13 +93,11 @@ impl Explorer {
     }
 
     fn explanation_of(&self, cause: &str) -> Option<Explanation> {
-        self.explained.lock().ok()?.get(cause).cloned()
+        lock(&self.explained).get(cause).cloned()
     }
 
     fn note_explanation(&self, cause: &str, explanation: &Explanation) {
-        if let Ok(mut explained) = self.explained.lock() {
-            explained.insert(cause.to_owned(), explanation.clone());
-        }
+        lock(&self.explained).insert(cause.to_owned(), explanation.clone());
     }
 
     /// `Always` if a listed cause shows a new defect at a step that used to pass. Otherwise it remains the listed cause.
@@ -93,12 +106,11 @@ impl Explorer {
         execution: &Execution,
         finding: &Finding,
     ) -> Result<Explanation, TargetLost> {
-        let entry = Entry::of_finding(finding, "");
-        let is_unsteady = self
-            .unsteady
-            .lock()
-            .is_ok_and(|it| it.contains(&finding.cause));
-        let Some(entry) = entry.filter(|_| !is_unsteady && self.may_rerun()) else {
+        let is_unsteady = lock(&self.unsteady).contains(&finding.cause);
+        if is_unsteady || !self.may_rerun() {
+            return Ok(Explanation::Sometimes);
+        }
+        let Some(entry) = Entry::of_finding(finding, "") else {
             return Ok(Explanation::Sometimes);
         };
         let step = entry.failure.finding().step.index;
@@ -112,9 +124,7 @@ impl Explorer {
                 .flat_map(|it| &it.failure)
                 .flat_map(Failure::all_of);
             if !failures.any(|it| it.finding().step.index == step) {
-                if let Ok(mut unsteady) = self.unsteady.lock() {
-                    unsteady.insert(finding.cause.clone());
-                }
+                lock(&self.unsteady).insert(finding.cause.clone());
                 return Ok(Explanation::Sometimes);
             }
         }
@@ -124,7 +134,7 @@ impl Explorer {
 
     /// After the deadline a failure gets no second run, unless a jump of the clock has to be ruled out.
     fn may_rerun(&self) -> bool {
-        self.settings.confirms && (!self.is_late() || self.instances.has_forced_clock())
+        self.settings.confirms && (!self.is_late() || self.pool.has_forced_clock())
     }
 
     /// The options for a run without the writes before `finding` that the service had to reject.
@@ -144,55 +154,50 @@ impl Explorer {
         // This entry is not saved, so it cites no command. There is none if no valid case can show the finding alone.
         let entry = Entry::of_finding(finding, "");
         let program = entry.as_ref().map_or(&execution.case, |it| &it.program);
-        if let Some(why) = model_failure(program, self.instances.identities()).await {
-            return Ok((Explanation::FailsOnModel, why));
+        if let Some(why) = model_failure(program, self.pool.identities()).await {
+            return Ok(Explained::new(Explanation::FailsOnModel, why));
         }
-        let unknown = (Explanation::Unknown, String::new());
-        let Some(Entry {
-            program, failure, ..
-        }) = entry.as_ref().filter(|_| self.may_rerun())
-        else {
+        let unknown = Explained::new(Explanation::Unknown, "");
+        let Some(entry) = &entry else {
             return Ok(unknown);
         };
-        // No company is sought twice for a cause.
+        if !self.may_rerun() {
+            return Ok(unknown);
+        }
+        let failure = &entry.failure;
+        // The programs that have shared its process may be what it needs to fail. That is looked into only once for each cause.
         let company = match self.explanation_of(&finding.cause) {
             Some(_) => &[][..],
             None => &execution.company,
         };
-        let options = self.options_for(execution, finding);
+        let mut options = self.options_for(execution, finding);
         // A crash or a failed restart stands whatever has led to it. Only the company that it may need is of interest.
-        if failure.finding().harm().is_some_and(Harm::is_outage) {
+        if is_outage(failure) {
             if company.is_empty() || self.is_late() {
                 return Ok(unknown);
             }
-            let options = Options {
-                omitted: Vec::new(),
-                ..options
-            };
+            options.omitted.clear();
             let explained = self.explain(program, failure, company, options).await?;
-            return Ok(if explained.0.ruling() == Ruling::Stands {
-                explained
-            } else {
-                unknown
-            });
+            let stands = explained.explanation.ruling() == Ruling::Stands;
+            return Ok(if stands { explained } else { unknown });
         }
         if options.omitted.is_empty() {
             return self.explain(program, failure, company, options).await;
         }
         let without_wrong_writes = self.explain(program, failure, &[], options).await?;
-        if !matches!(without_wrong_writes.0, Explanation::Sometimes) {
+        if !matches!(without_wrong_writes.explanation, Explanation::Sometimes) {
             return Ok(without_wrong_writes);
         }
         // Those writes are the cause only if the failure comes back with them.
         let options = self.options(self.settings.wait_s_max);
-        Ok(
-            match self.explain(program, failure, company, options).await? {
-                (Explanation::Always, why) => (Explanation::CausedByWrongWrite, why),
-                explained => explained,
-            },
-        )
+        let mut explained = self.explain(program, failure, company, options).await?;
+        if matches!(explained.explanation, Explanation::Always) {
+            explained.explanation = Explanation::CausedByWrongWrite;
+        }
+        Ok(explained)
     }
 
+    /// Lets the engine run `program` again, alone and then perhaps beside its `company`, to see whether `failure` comes back.
     async fn explain(
         &self,
         program: &Program,
@@ -210,10 +215,10 @@ impl Explorer {
         let (explained, rerun) = Box::pin(explaining).await?;
         let has_shown_nothing =
             matches!(explained, Explanation::Unknown) && self.time_limit().has_given_up();
-        if has_shown_nothing && self.instances.has_forced_clock() {
-            return Ok((Explanation::ClockInDoubt, GIVEN_UP.to_owned()));
+        if has_shown_nothing && self.pool.has_forced_clock() {
+            return Ok(Explained::new(Explanation::ClockInDoubt, GIVEN_UP));
         }
-        Ok((explained, explanation(&rerun)))
+        Ok(Explained::new(explained, explanation(&rerun)))
     }
 
     /// Whether a shrunk case still shows a defect by itself: it passes on the model, and fails on a process on which the shrinker
@@ -224,27 +229,31 @@ impl Explorer {
         failure: &Failure,
         is_flaky: bool,
     ) -> bool {
-        if model_failure(program, self.instances.identities())
+        if model_failure(program, self.pool.identities())
             .await
             .is_some()
         {
             return false;
         }
-        if !self.instances.is_started() || !self.may_rerun() || self.instances.is_shared() {
+        if !self.pool.is_started() || !self.may_rerun() || self.pool.is_shared() {
             return true;
         }
         let engine = self.engine(self.options(self.settings.wait_s_max), self.reruns());
         let Ok(rerun) = engine.run_on_unused_process(program).await else {
             return true;
         };
-        let is_outage = failure.finding().harm().is_some_and(Harm::is_outage);
         match recheck(&rerun, program, failure) {
             Recheck::Failed => true,
-            _ if rerun.trail.clock_doubt.is_some() => is_outage,
+            _ if rerun.trail.clock_doubt.is_some() => is_outage(failure),
             Recheck::NotMade => true,
-            Recheck::Passed => is_flaky || is_outage,
+            Recheck::Passed => is_flaky || is_outage(failure),
         }
     }
+}
+
+/// Whether the service has crashed, or has failed to restart.
+fn is_outage(failure: &Failure) -> bool {
+    failure.finding().harm().is_some_and(Harm::is_outage)
 }
 
 /// What a `rerun` of a program has made of its `first` failure. The same kind of failure at another step counts too.
@@ -264,9 +273,8 @@ fn recheck(rerun: &CaseResult, program: &Program, first: &Failure) -> Recheck {
     if wrong_fields.any(|it| Some(it) == topic(finding)) {
         return Recheck::Failed;
     }
-    let is_outage = finding.harm().is_some_and(Harm::is_outage);
     match (&finding.assertion, step) {
-        _ if is_outage && rerun.trail.calls.is_complete => Recheck::Passed,
+        _ if is_outage(first) && rerun.trail.calls.is_complete => Recheck::Passed,
         (Some(_), Some(step)) => Recheck::of(&CheckId::of_step(format!("steps/{step}")), rerun),
         _ => Recheck::of(&CheckId::of(finding), rerun),
     }
