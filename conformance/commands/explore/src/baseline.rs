@@ -1,6 +1,5 @@
 //! Compares two builds of a service, the *change* and its *baseline*, by running the same random programs on both. `cli/baseline.rs` drives
-//! the comparison and prints it. It searches twice: with *recovery programs*, which back up, restore, export and import tables, and with
-//! *item programs*, which read and write items. The names in parentheses below are submodules.
+//! the comparison and prints it. It searches twice, with recovery programs and with item programs. The names in parentheses are submodules.
 //!
 //! 1. Each *sample*, that is, a program or a saved case, runs on the change and then on the baseline (`build`, `compare`).
 //! 2. The engine's [`Driver`] gets both runs. While the search continues, it has what is worse on the change rerun on both builds
@@ -18,7 +17,7 @@ mod repeat;
 mod shrink;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use lookback_cases::baseline::table_probe;
 use lookback_cases::finding::Tier;
@@ -31,6 +30,7 @@ use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
 
 use crate::judge::recovery::Summary;
+use crate::run::lock;
 use crate::settings::{CampaignControl, Plan};
 pub use build::Build;
 use build::{Run, Sample};
@@ -127,7 +127,7 @@ impl<'a> Builds<'a> {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 
     /// Whether the search must stop: it was interrupted, ran out of time, or has confirmed a regression without `--keep-going`.

@@ -12,7 +12,7 @@ use lookback_engine::baseline::SampleRun;
 use lookback_gate::baseline::Scope;
 use lookback_traffic::program::Program as ItemProgram;
 
-use crate::draw::Drawn;
+use crate::draw::{Drawn, ONLY_POSITION};
 use crate::judge::items::Pair;
 use crate::judge::items::difference::Kind;
 use crate::judge::items::execute::{ProgramResult, WrongPart};
@@ -61,9 +61,7 @@ impl Sample {
     }
 
     pub fn of_drawn(drawn: Drawn) -> Self {
-        // The position only becomes a part of the program's id. Each sample runs in a batch of its own.
-        let position_in_batch = 0;
-        let program = Box::new(drawn.runnable(position_in_batch));
+        let program = Box::new(drawn.runnable(ONLY_POSITION));
         Self::Recovery { drawn, program }
     }
 
@@ -287,13 +285,7 @@ impl Build {
         };
         let wait_max = std::time::Duration::from_secs(self.explorer.settings().wait_s_max);
         let mut result = Box::pin(pair.run_within(program, &name, wait_max)).await;
-        // A table or an index that never becomes ACTIVE goes into the build's log of incidents, like a crash.
-        if let Some(incident) = result.unfinished.take() {
-            self.explorer.settings().shared.incidents.add(incident);
-        }
-        for incident in result.left_out.drain(..) {
-            self.explorer.settings().shared.incidents.add(incident);
-        }
+        result.log_incidents(&self.explorer.settings.shared.incidents);
         // `lost` has the reason if the build has become unreachable.
         if let Some(why) = result.lost.take() {
             if !pair.reconnects().await {

@@ -214,7 +214,8 @@ impl Builds<'_> {
     }
 
     fn count_compared(&self, pair: &RunPair<Run>, sample: &Sample) {
-        let (count, mut state) = (count_of_common_checks(pair, sample), self.state());
+        let count = count_of_common_checks(pair, sample);
+        let mut state = self.state();
         match sample {
             Sample::Saved(_) | Sample::Recovery { .. } => state.compared_recoveries += count,
             Sample::Items(_) => state.compared_calls += count,
@@ -222,7 +223,8 @@ impl Builds<'_> {
     }
 
     fn may_be_worse(&self, pair: &RunPair<Run>) -> bool {
-        let (suspects, worse) = (self.driver.suspects(), pair.worse(self.tier));
+        let suspects = self.driver.suspects();
+        let worse = pair.worse(self.tier);
         pair.change.is_behind(&pair.baseline) || worse.iter().any(|it| !suspects.accepts(it))
     }
 

@@ -65,7 +65,7 @@ impl Discrepancy {
     /// For a run that has ended without a verdict, for this reason, where the other went on.
     fn of_early_end(why: &str) -> Self {
         let mut discrepancy = Self::new(EARLY_END.to_owned(), "a verdict on every step", why);
-        "it gets further".clone_into(&mut discrepancy.sides.baseline);
+        discrepancy.sides.baseline = "it gets further".to_owned();
         discrepancy
     }
 
@@ -187,35 +187,41 @@ pub(super) fn name_of(sighting: &Sighting<'_, Run>) -> Option<String> {
 
 /// An entry for each difference in the sample of this `first` pair, with its tier. Earlier steps come first.
 pub(super) fn entries_of(suspects: &Suspects<'_, Run>, first: &RunPair<Run>) -> Vec<(Tier, Entry)> {
-    let (id, mut found) = (first.sample.as_str(), Vec::new());
-    for sighting in suspects.sightings_in(id) {
-        if let Some(discrepancy) = Discrepancy::of(&sighting) {
-            found.push((discrepancy, sighting.standing, sighting.suspect()));
-        }
-    }
-    found.sort_by_key(|(discrepancy, ..)| discrepancy.step);
-    if let Some(standing) = suspects.early_end(id) {
-        let discrepancy = Discrepancy::of_early_end(&first.change.why_ended());
-        found.push((discrepancy, standing, Suspect::EarlyEnd(id.to_owned())));
-    }
+    let id = first.sample.as_str();
     // Only a saved case has the same id in the runner as in the comparison.
     let is_saved = first.change.case_result().is_some_and(|it| it.id == id);
     let trial = suspects.trial();
-    let entries = found.into_iter().map(|(discrepancy, standing, suspect)| {
+    let mut entries = Vec::new();
+    let mut add = |discrepancy: Discrepancy, standing: Standing, suspect: Suspect| {
         let was_tried = trial.has(&suspect) && standing != Standing::Better;
         let evidence = was_tried.then(|| trial.evidence(&suspect));
-        (
-            discrepancy.tier,
-            discrepancy.entry(standing, is_saved.then_some(id), evidence),
-        )
-    });
-    entries.collect()
+        let tier = discrepancy.tier;
+        let entry = discrepancy.entry(standing, is_saved.then_some(id), evidence);
+        entries.push((tier, entry));
+    };
+
+    let mut described = Vec::new();
+    for sighting in suspects.sightings_in(id) {
+        if let Some(discrepancy) = Discrepancy::of(&sighting) {
+            described.push((discrepancy, sighting));
+        }
+    }
+    described.sort_by_key(|(discrepancy, _)| discrepancy.step);
+    for (discrepancy, sighting) in described {
+        add(discrepancy, sighting.standing, sighting.suspect());
+    }
+    if let Some(standing) = suspects.early_end(id) {
+        let discrepancy = Discrepancy::of_early_end(&first.change.why_ended());
+        add(discrepancy, standing, Suspect::EarlyEnd(id.to_owned()));
+    }
+    entries
 }
 
 /// How many checks that count as coverage were judged in both runs. For a recovery program those are the comparisons of recovered
 /// items, and for an item program its calls after the creation of the tables. A saved case has none.
 pub(super) fn count_of_common_checks(pair: &RunPair<Run>, sample: &Sample) -> u64 {
-    let (baseline, change) = (&pair.baseline.results, &pair.change.results);
+    let baseline = &pair.baseline.results;
+    let change = &pair.change.results;
     let count = match sample {
         Sample::Saved(_) => 0,
         Sample::Recovery { drawn, .. } => {

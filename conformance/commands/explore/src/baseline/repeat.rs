@@ -107,10 +107,9 @@ impl Repeater<Run> for Builds<'_> {
                 })
             }));
             let mut pairs = Vec::new();
-            if !self
-                .run_turn(Scope::Alone, &recipes, |it| pairs.push(it))
-                .await?
-            {
+            let turn = self.run_turn(Scope::Alone, &recipes, |it| pairs.push(it));
+            let can_be_judged = turn.await?;
+            if !can_be_judged {
                 pairs.clear();
             }
             results.push(pairs);
@@ -126,10 +125,8 @@ impl Repeater<Run> for Builds<'_> {
     ) -> Result<bool, CommandError> {
         print_diagnostic("progress: the whole search again, for what did not recur alone");
         let mut recipes = self.state().recipes.clone();
-        if let Some(last) = recipes
-            .iter()
-            .rposition(|it| suspected.contains(&it.id.as_str()))
-        {
+        let is_suspected = |recipe: &Recipe| suspected.contains(&recipe.id.as_str());
+        if let Some(last) = recipes.iter().rposition(is_suspected) {
             recipes.truncate(last + 1);
             recipes.drain(..self.state().search_start.min(last));
         }

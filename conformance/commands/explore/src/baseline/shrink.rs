@@ -78,17 +78,22 @@ impl Builds<'_> {
         worse.retain(|it| !suspects.trial().needs_whole_run(&it.suspect()));
         worse.sort_by_key(|it| it.difference.tier);
         let mut titles = BTreeSet::new();
-        let regressions = worse.iter().filter_map(|sighting| {
-            let discrepancy =
-                Discrepancy::of(sighting).filter(|it| titles.insert(it.title.clone()))?;
-            Some(Regression {
-                discrepancy,
-                sample: self.sample(sighting.sample, sighting.last_step())?,
-                on_baseline: sighting.other.clone(),
-                on_change: sighting.wrong.clone(),
-            })
-        });
-        regressions.take(count_max).collect()
+        let mut regressions = Vec::new();
+        for sighting in &worse {
+            if regressions.len() < count_max
+                && let Some(discrepancy) = Discrepancy::of(sighting)
+                && titles.insert(discrepancy.title.clone())
+                && let Some(sample) = self.sample(sighting.sample, sighting.last_step())
+            {
+                regressions.push(Regression {
+                    discrepancy,
+                    sample,
+                    on_baseline: sighting.other.clone(),
+                    on_change: sighting.wrong.clone(),
+                });
+            }
+        }
+        regressions
     }
 
     /// Shrinks and saves one regression. Returns `None` if it cannot be expressed as a case.

@@ -70,14 +70,7 @@ pub async fn explore_saving(
             program_result.lost = None;
             result.deaths += 1;
         }
-        // `unfinished` is work that the service never completed, such as a table that did not become ACTIVE.
-        let unfinished = program_result.unfinished.take();
-        for incident in unfinished
-            .into_iter()
-            .chain(program_result.left_out.drain(..))
-        {
-            control.incidents.add(incident);
-        }
+        program_result.log_incidents(&control.incidents);
         if control.confirms && !program_result.differences.is_empty() {
             let program = &plan.program(number);
             let examiner = Examiner {

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use lookback_cases::baseline::{CheckId, Results};
 use lookback_client::Unreachable;
 use lookback_client::retry::is_limited_per_minute;
-use lookback_reporting::incidents::{Incident, IncidentKind};
+use lookback_reporting::incidents::{Incident, IncidentKind, IncidentLog};
 use lookback_traffic::program::ProgramStep;
 
 use super::coverage::Coverage;
@@ -94,6 +94,14 @@ pub struct ProgramResult {
 }
 
 impl ProgramResult {
+    /// Moves the work that has never ended, and the steps that were left out, to the run's `log`.
+    pub(crate) fn log_incidents(&mut self, log: &IncidentLog) {
+        let unfinished = self.unfinished.take();
+        for incident in unfinished.into_iter().chain(self.left_out.drain(..)) {
+            log.add(incident);
+        }
+    }
+
     /// Adds the differences of an earlier attempt that this one has not found again.
     pub(super) fn add_unrepeated(&mut self, earlier: Vec<Difference>) {
         for difference in earlier {
@@ -153,26 +161,7 @@ struct Comparison<'a> {
     result: ProgramResult,
 }
 
-impl<'a> Comparison<'a> {
-    /// Bundles a request and its two responses with the services that gave them.
-    fn exchange<'e>(
-        &self,
-        request: &'e ProgramStep,
-        expected: &'e Outcome,
-        found: &'e Outcome,
-    ) -> Exchange<'e>
-    where
-        'a: 'e,
-    {
-        Exchange {
-            request,
-            reference: self.services.reference,
-            expected,
-            target: self.services.target,
-            found,
-        }
-    }
-
+impl Comparison<'_> {
     /// Compares the responses to all CreateTable requests, even after one that stops the program.
     async fn create_tables(&mut self) -> Next {
         let mut next = Next::Continue;
@@ -228,7 +217,7 @@ impl<'a> Comparison<'a> {
         if !is_write(step) && self.stop_if_timed_out() == Next::Stop {
             return Next::Stop;
         }
-        let next = self.compare_call(current, self.exchange(step, &expected, &found));
+        let next = self.compare_call(current, self.services.exchange(step, &expected, &found));
         if next == Next::Stop || self.stop_if_timed_out() == Next::Stop {
             return Next::Stop;
         }
@@ -266,7 +255,7 @@ impl<'a> Comparison<'a> {
             self.resent_write.get_or_insert(index);
         }
         if let Some(setback) = &of_target {
-            self.note_retried_error(current, self.exchange(step, &expected, setback));
+            self.note_retried_error(current, self.services.exchange(step, &expected, setback));
         }
         Responses { expected, found }
     }
@@ -303,7 +292,7 @@ impl<'a> Comparison<'a> {
             let Responses { expected, found } = self.services.call(read).await;
             // A setback of this read must not be taken for one of the next step.
             self.services.target.take_setback(read);
-            let exchange = self.exchange(read, &expected, &found);
+            let exchange = self.services.exchange(read, &expected, &found);
             if self.is_throttled(exchange) {
                 return Next::Stop;
             }
@@ -414,8 +403,8 @@ impl<'a> Comparison<'a> {
             step: current.index,
             request: current.step.text(),
             cause,
-            expected: self.services.target.unnamed(&exchange.expected.shown()),
-            found: self.services.target.unnamed(&exchange.found.shown()),
+            expected: exchange.target.unnamed(&exchange.expected.shown()),
+            found: exchange.target.unnamed(&exchange.found.shown()),
         });
     }
 

@@ -13,6 +13,7 @@ use lookback_traffic::program::{Program, ProgramStep};
 
 use super::difference::{Cause, Kind, between, body};
 use super::message::EquivalentMessages;
+use super::parts::Exchange;
 use crate::run::patience::Patience;
 use crate::run::side::{Outcome, Side, operation_of};
 
@@ -34,7 +35,23 @@ pub(super) struct Lockstep<'a> {
     pub target: &'a Side,
 }
 
-impl Lockstep<'_> {
+impl<'a> Lockstep<'a> {
+    /// Bundles a request and its two responses with the services that gave them.
+    pub fn exchange(
+        self,
+        request: &'a ProgramStep,
+        expected: &'a Outcome,
+        found: &'a Outcome,
+    ) -> Exchange<'a> {
+        Exchange {
+            request,
+            reference: self.reference,
+            expected,
+            target: self.target,
+            found,
+        }
+    }
+
     /// Sends a step to both services. A read is repeated until it is no longer stale, or has had its time.
     pub async fn call(self, step: &ProgramStep) -> Responses {
         let mut responses = self.call_once(step).await;
