@@ -37,7 +37,7 @@ pub use figures::Figures;
 pub use levels::LevelReport;
 use lookback_cases::corpus::links;
 use lookback_cases::corpus::{Corpus, Strength};
-use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::Criteria;
 use lookback_cases::finding::Tier;
 use lookback_cases::knowledge::Weight;
 use lookback_cases::run::CaseResult;
@@ -126,27 +126,27 @@ impl Report {
             .unwrap_or_default()
     }
 
-    /// Ignores differences that are less severe than the policy requires, except for conformance levels.
+    /// Ignores differences that are less severe than the criteria require, except for conformance levels.
     pub fn of_results(
         corpus: &Corpus,
         runs: &[CaseResult],
-        policy: &Policy,
+        criteria: &Criteria,
         info: RunInfo,
     ) -> Self {
-        let runs = match &policy.rules.expectations {
+        let runs = match &criteria.rules.expectations {
             Some(file) => file.without_doubtful_passes(runs, &corpus.cases),
             None => runs.into(),
         };
-        let reports = |policy: &Policy| -> Vec<CaseReport> {
+        let reports = |criteria: &Criteria| -> Vec<CaseReport> {
             runs.iter()
-                .filter_map(|run| case_report(corpus, run, policy, &info.repeat))
+                .filter_map(|run| case_report(corpus, run, criteria, &info.repeat))
                 .collect()
         };
-        let cases = reports(policy);
-        let (levels, profile) = match policy.tier {
+        let cases = reports(criteria);
+        let (levels, profile) = match criteria.tier {
             Tier::Wording => (LevelReport::of_cases(corpus, &cases), info.profile),
             tier => {
-                let mut all_tiers = policy.clone();
+                let mut all_tiers = criteria.clone();
                 all_tiers.tier = Tier::Wording;
                 let all_tier_reports = reports(&all_tiers);
                 (
@@ -183,17 +183,17 @@ impl Report {
 fn case_report(
     corpus: &Corpus,
     run: &CaseResult,
-    policy: &Policy,
+    criteria: &Criteria,
     repeat_command: &str,
 ) -> Option<CaseReport> {
     let case = corpus.cases.iter().find(|case| case.id == run.id)?;
-    let (rules, case_evidence) = (&policy.rules, policy.case_evidence.get(&run.id)?);
-    let (standing, needs_update) = (policy.standing_of(run), policy.needs_update(run));
-    let expected = match policy.is_excused_as_new(run) {
+    let (rules, case_evidence) = (&criteria.rules, criteria.case_evidence.get(&run.id)?);
+    let (standing, needs_update) = (criteria.standing_of(run), criteria.needs_update(run));
+    let expected = match criteria.is_excused_as_new(run) {
         true => Some(NEW_CASE),
         false => rules.reason(&run.id),
     };
-    let compared = rules.compare_failure(run, policy.tier);
+    let compared = rules.compare_failure(run, criteria.tier);
     let mut changes = compared.map(|(_, changes)| changes).unwrap_or_default();
     let mut run = run.clone();
     if let Some((file, failure)) = rules.expectations.as_ref().zip(run.failure.as_mut()) {
@@ -203,7 +203,7 @@ fn case_report(
         .failure
         .as_ref()
         .and_then(|it| stored::reason_of(it, &changes));
-    let mut run = policy.restricted_to_tiers(&run);
+    let mut run = criteria.restricted_to_tiers(&run);
     run.reason = run.reason.or(reason);
     if run.failure.is_none() {
         changes.clear();

@@ -173,7 +173,7 @@ impl Session<'_> {
         let ended = AssertUnwindSafe(search).catch_unwind().await;
         match ended {
             Ok(Err(error)) if !self.has_report.load(Ordering::Relaxed) => {
-                self.end_early(error, seed)
+                Box::pin(self.end_early(error, seed)).await
             }
             Ok(ended) => ended,
             Err(_panic) => Err(CommandError::internal(Some(seed))),

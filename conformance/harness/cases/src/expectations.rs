@@ -15,8 +15,8 @@
 //! - `not_run`: the other cases of the catalogue.
 
 pub mod changes;
+mod criteria;
 pub mod known;
-mod policy;
 pub(crate) mod ran;
 mod rejections;
 pub mod standing;
@@ -37,8 +37,8 @@ use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseResult, Verdict};
 use crate::words;
 use changes::Change;
+pub use criteria::Criteria;
 pub use known::KnownDifferences;
-pub use policy::{Policy, Policy as Criteria};
 pub use ran::RecordedVerdict;
 pub use standing::Standing;
 

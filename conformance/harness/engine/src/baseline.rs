@@ -14,6 +14,7 @@ mod driver;
 mod incidents;
 mod pair;
 mod queue;
+mod start;
 mod suspects;
 mod whole_run;
 
@@ -21,6 +22,7 @@ pub use driver::{Driver, Repeater};
 pub use incidents::Logs;
 pub use pair::{RunPair, SampleRun, Sighting};
 pub use queue::{Job, Listing, Suspect};
+pub use start::try_starts;
 pub use suspects::{EARLY_END, Rules, Suspects, name_of_early_end};
 
 #[cfg(test)]

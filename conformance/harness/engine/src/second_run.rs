@@ -47,7 +47,7 @@ const CONCURRENT_REPEATS_MAX: usize = 10;
 #[derive(Clone, Debug, Default)]
 pub struct RerunPolicy {
     /// Says which results are unexpected. Without it, none is.
-    pub expectations: Option<Arc<expectations::Policy>>,
+    pub expectations: Option<Arc<expectations::Criteria>>,
     /// A clock that Lookback moves is proved after each program, and is suspected before the service is.
     pub doubts_clock: bool,
     /// A crash fails only a program that has it alone too. Otherwise it fails each program that it ends.

@@ -28,6 +28,8 @@ struct Service {
     model: Model,
     description: Description,
     operations: Mutex<Vec<String>>,
+    /// The operation that the defect may reject.
+    struck: &'static str,
     defect: Defect,
     /// If set, a wait ends only when a second one has begun.
     rendezvous: Option<tokio::sync::Barrier>,
@@ -42,6 +44,7 @@ impl Service {
             model,
             description,
             operations: Mutex::default(),
+            struck: "ListExports",
             defect: Box::new(defect),
             rendezvous: None,
         }
@@ -70,7 +73,7 @@ impl Wrapper for Service {
             let is_rejected = {
                 let mut operations = self.operations.lock().unwrap();
                 operations.push(request.operation.clone());
-                request.operation == "ListExports" && (self.defect)(&operations, now_s)
+                request.operation == self.struck && (self.defect)(&operations, now_s)
             };
             if !is_rejected {
                 return Target::call(&self.model, request).await;
@@ -118,7 +121,7 @@ async fn check(service: Service, cases: &[&Case]) -> CaseResult {
     let service = Arc::new(service);
     let pool = Pool::of_target(Arc::new(move || service.clone()), 1);
     let corpus: &Corpus = lookback_cases::corpus::shared().unwrap();
-    let expectations = expectations::Policy::new(corpus, &Rules::default(), Tier::Wording);
+    let expectations = expectations::Criteria::new(corpus, &Rules::default(), Tier::Wording);
     let policy = RerunPolicy {
         expectations: Some(Arc::new(expectations)),
         repeats_often: true,
@@ -255,6 +258,28 @@ async fn long_waits_overlap_even_with_a_concurrency_of_one() {
     let runs = tokio::time::timeout(Duration::from_secs(60), runs).await;
     let runs = runs.expect("the waits should overlap").unwrap();
     assert!(runs.iter().all(|run| run.verdict == Verdict::Pass));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_case_that_may_break_the_service_runs_last_and_is_named_if_it_does() {
+    let service = Arc::new(Service {
+        struck: "ListTables",
+        ..Service::new(|operations, _| count(operations, "CreateBackup") > 0)
+    });
+    let unnamed_backup =
+        json!([{ "call": "CreateBackup", "in": {}, "expect": { "error": "ValidationException" } }]);
+    let cases = [
+        case("a", unnamed_backup.clone()),
+        case("b", unnamed_backup),
+        case("c", json!([{ "call": "ListTables" }])),
+    ];
+    let (cases, options) = (cases.each_ref(), Options::new());
+    let results = judge_many(move || service.clone(), &cases, 1, &options, |_| {});
+    let results = results.await.unwrap();
+    assert_eq!(results[2].verdict, Verdict::Pass);
+    assert_eq!(results[1].verdict, Verdict::Indeterminate);
+    let reason = format!("{:?}", results[1].reason);
+    assert!(reason.contains("broken since file/a"), "{reason}");
 }
 
 /// The operations of these cases in the order in which they begin, without those that check the service.

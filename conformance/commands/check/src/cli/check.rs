@@ -246,7 +246,7 @@ impl<'a> Check<'a> {
             movable_clock: description.is_some_and(|it| it.movable_clock),
         };
         let info = args.run_info(self.selection, &self.expectation_file, target, took_s);
-        let policy = args.policy(self.corpus, &self.expectation_file, setup);
-        self.output.report(self.corpus, runs, &policy, info)
+        let criteria = args.criteria(self.corpus, &self.expectation_file, setup);
+        self.output.report(self.corpus, runs, &criteria, info)
     }
 }

@@ -32,7 +32,7 @@ use crate::judge::recovery::Summary;
 use crate::report::{Report, RunInfo};
 use crate::save::{Progress, origin};
 
-struct Services {
+pub(super) struct Services {
     change: Service,
     baseline: Service,
     /// What the item programs of both builds are compared with.
@@ -69,7 +69,7 @@ impl Session<'_> {
         Ok(completion.status(status))
     }
 
-    fn logs(&self) -> Logs<'_> {
+    pub(super) fn logs(&self) -> Logs<'_> {
         Logs {
             baseline: &self.baseline_incidents,
             change: &self.incidents,
@@ -77,7 +77,7 @@ impl Session<'_> {
     }
 
     /// Starts or connects to both builds at once, and then to the reference.
-    async fn open_services(&self, seed: u64) -> Result<Services, CommandError> {
+    pub(super) async fn open_services(&self, seed: u64) -> Result<Services, CommandError> {
         let args = self.args;
         // The baseline is reached like the change, except that its own start command or endpoint is put in.
         let (command, at) = args.baseline.in_place_of(&args.start_cmd, &args.at)?;

@@ -4,6 +4,7 @@
 //! of `--expectations` says that a Query gets no response. The crash is then known, and is excused.
 
 use lookback_command::CommandError;
+use lookback_engine::baseline::try_starts;
 use lookback_reporting::incidents::{Excuse, Incident, Incidents};
 use lookback_reporting::story::Severity;
 
@@ -62,20 +63,23 @@ impl Session<'_> {
 
     /// The incidents of a run that has stopped before its report. `--expectations` excuses none of them, because that takes a matching
     /// failure among the run's results, and there are no results.
-    fn incidents_without_results(&self) -> Incidents {
-        let incidents = self.incidents.incidents();
+    async fn incidents_without_results(&self, seed: u64) -> Result<Incidents, CommandError> {
         if !self.args.has_baseline() {
-            return incidents;
+            return Ok(self.incidents.incidents());
         }
         let accepted = self.args.accept.iter().cloned().collect();
-        let of_baseline = self.baseline_incidents.incidents();
-        incidents.accepting(&accepted).beside(&of_baseline)
+        let start = async || drop(Box::pin(self.open_services(seed)).await);
+        try_starts(self.logs(), accepted, start).await
     }
 
     /// Ends a run that `error` has stopped before its report. If an incident prevents a pass, it may be the reason for the error, so this
     /// prints a report without programs and returns its exit status. Otherwise it returns `error`.
-    pub(super) fn end_early(&mut self, error: CommandError, seed: u64) -> Result<u8, CommandError> {
-        let incidents = self.incidents_without_results();
+    pub(super) async fn end_early(
+        &mut self,
+        error: CommandError,
+        seed: u64,
+    ) -> Result<u8, CommandError> {
+        let incidents = self.incidents_without_results(seed).await?;
         if !incidents.prevent_pass() {
             return Err(error);
         }

@@ -52,10 +52,12 @@ fn of_objects(step: usize, document: &Value) -> Vec<Finding> {
         };
         found.push(finding(pointer, clause, wanted.to_owned(), got, assertion));
     };
-    if !document.has("files") {
-        let pattern = json!({ "files": { "$type": "array" } });
-        let (title, clause) = (format!("an export lacks {FILES}"), "EXPORT-FORMAT-002");
-        report(&title, clause, "the file", Got::Nothing, "/files", pattern);
+    for (file, root, kind) in [(SUMMARY, "summary", "object"), (FILES, "files", "array")] {
+        if !document.has(root) {
+            let (title, clause) = (format!("an export lacks {file}"), "EXPORT-FORMAT-002");
+            let (pointer, pattern) = (format!("/{root}"), json!({ root: { "$type": kind } }));
+            report(&title, clause, "the file", Got::Nothing, &pointer, pattern);
+        }
     }
     for (section, _) in sections_of(FILES) {
         for (field, kind) in [
@@ -135,7 +137,8 @@ impl Shadow {
             let mut walk = self.walk(call, section, &["description"], [model, shown], &mut found);
             walk.compare(counts.first(), counts.last());
         }
-        for (section, root) in sections_of(SUMMARY).take(1) {
+        // That the summary is missing is a finding of `of_objects`.
+        for (section, root) in sections_of(SUMMARY).take(1).filter(|it| document.has(it.1)) {
             let [own, other] = [Some(summary), document.get(root)].map(|it| it.map(with_seconds));
             let mut walk = self.walk(call, section, &[root], [model, shown], &mut found);
             walk.call.name = SUMMARY;

@@ -6,7 +6,7 @@
 //! It runs up to five more times, and passes as flaky if its loss varies and has grown by no more than twice the spread.
 
 use lookback_cases::expectations::changes::Change;
-use lookback_cases::expectations::{Policy, Standing};
+use lookback_cases::expectations::{Criteria, Standing};
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, TargetLost, Verdict};
 
@@ -30,14 +30,14 @@ struct Deviation {
 }
 
 /// `None` if the run differs from the expectations in any other way.
-fn deviation(policy: &Policy, run: &CaseResult) -> Option<Deviation> {
-    let known = policy.rules.known_differences(&run.id)?;
+fn deviation(criteria: &Criteria, run: &CaseResult) -> Option<Deviation> {
+    let known = criteria.rules.known_differences(&run.id)?;
     let data_count = known
         .entries()
         .filter(|it| it.tier == Some(Tier::Data))
         .count();
     let mut deviation = Deviation::default();
-    let Some((_, changes)) = policy.rules.compare_failure(run, policy.tier) else {
+    let Some((_, changes)) = criteria.rules.compare_failure(run, criteria.tier) else {
         deviation.gone_count = data_count;
         return (run.verdict == Verdict::Pass && data_count > 0).then_some(deviation);
     };
@@ -60,7 +60,7 @@ fn deviation(policy: &Policy, run: &CaseResult) -> Option<Deviation> {
 impl Engine {
     /// Marks the results that differ from their expectations only by chance, unless the run has failed anyway.
     pub(crate) async fn recount(&self, all: &mut [Ended<'_>]) -> Result<(), TargetLost> {
-        let Some(policy) = self
+        let Some(criteria) = self
             .policy
             .expectations
             .as_ref()
@@ -69,17 +69,17 @@ impl Engine {
             return Ok(());
         };
         let mut unexpected = Vec::from_iter(all);
-        unexpected.retain(|it| policy.standing_of(&it.run.result) == Standing::Unexpected);
+        unexpected.retain(|it| criteria.standing_of(&it.run.result) == Standing::Unexpected);
         if unexpected
             .iter()
-            .any(|it| deviation(policy, &it.run.result).is_none())
+            .any(|it| deviation(criteria, &it.run.result).is_none())
         {
             return Ok(());
         }
         unexpected.sort_by(|one, other| one.run.result.took_s.total_cmp(&other.run.result.took_s));
         for ended in unexpected {
             let mut runs = vec![ended.run.result.clone()];
-            while !varies_by_chance(policy, &runs) {
+            while !varies_by_chance(criteria, &runs) {
                 if runs.len() > RECOUNTS || self.options.is_interrupted() {
                     return Ok(());
                 }
@@ -94,8 +94,8 @@ impl Engine {
 }
 
 /// Whether the runs of one case differ from the expectations only by chance.
-fn varies_by_chance(policy: &Policy, runs: &[CaseResult]) -> bool {
-    let deviations = runs.iter().map(|it| deviation(policy, it));
+fn varies_by_chance(criteria: &Criteria, runs: &[CaseResult]) -> bool {
+    let deviations = runs.iter().map(|it| deviation(criteria, it));
     deviations
         .collect::<Option<Vec<_>>>()
         .is_some_and(|it| are_of_chance(&it))

@@ -171,21 +171,18 @@ fn equal_builds_pass_although_only_the_change_has_crashed_in_the_first_run() {
     assert_eq!(reports.status, Some(0), "{}", reports.text);
 }
 
-/// A restart is tried before the first case, so a gate ends before it has anything that it could repeat.
+/// A restart is tried before the first case, so a gate can repeat only the start.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stale_lock_fails_every_command_that_kills_its_service() {
     for words in [CHECK, RECOVERY] {
         let (service, _disk) = durable("").await;
         let (healthy, _other_disk) = durable("").await;
-        for (baseline, excuse) in [
-            (&[][..], None),
-            (&["--baseline-cmd", &healthy], Some(UNPROVEN)),
-        ] {
+        for baseline in [&[][..], &["--baseline-cmd", &healthy]] {
             let folder = tempdir().unwrap();
             let start = worn_out(&service, &folder, 1);
             let options = [&["--persistent", "--start-cmd", &start], baseline].concat();
             let reports = reports(folder.path(), words, &options);
-            reports.assert_has("failed-restart", excuse);
+            reports.assert_has("failed-restart", None);
             assert!(reports.text.contains("store is corrupt"));
         }
     }

@@ -46,7 +46,7 @@ impl Hooks for Hasty {
     }
 }
 
-/// The status of a backup is not tracked (`expectations/policy.rs` of the cases).
+/// The status of a backup is not tracked (`expectations/criteria.rs` of the cases).
 fn is_chosen(case: &Case) -> bool {
     relies_on_transient_status(&case.program().steps)
         || (case.id.contains("creating") && !case.id.contains("creating-backup"))

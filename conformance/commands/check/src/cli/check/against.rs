@@ -16,9 +16,9 @@ use lookback_cases::run::CaseResult;
 use lookback_command::{
     Bar, CommandError, INTERRUPTED, Signals, counted, listen, print_diagnostic,
 };
-use lookback_engine::baseline::{Driver, Job, Listing, Logs, Repeater, Rules, RunPair};
+use lookback_engine::baseline::{Driver, Job, Listing, Logs, Repeater, Rules, RunPair, try_starts};
 use lookback_gate::baseline::{Comparison, Standing};
-use lookback_reporting::incidents::IncidentLog;
+use lookback_reporting::incidents::{IncidentLog, Incidents};
 use lookback_service::baseline::{creates_no_table, of_baseline};
 use tokio::sync::{OnceCell, oneshot};
 
@@ -284,8 +284,8 @@ impl<'a> Check<'a> {
             Ok(Some(compared)) => compared,
             Ok(None) => return Ok(INTERRUPTED),
             Err(error) => {
-                let incidents = self.incidents.incidents().accepting(&self.accepted());
-                return self.end_early(error, incidents.beside(&baseline_log.incidents()));
+                let incidents = Box::pin(self.try_starts(&baseline_log)).await?;
+                return self.end_early(error, incidents);
             }
         };
         let Compared {
@@ -309,6 +309,35 @@ impl<'a> Check<'a> {
         self.args.accept.iter().cloned().collect()
     }
 
+    /// Starts or connects to the baseline and the change.
+    async fn connect_both(
+        &self,
+        baseline_log: &IncidentLog,
+    ) -> Result<[Build<'a>; 2], CommandError> {
+        let args = self.args;
+        let (start_cmd, at) = args.against.in_place_of(&args.start_cmd, &args.at)?;
+        let of_baseline = CheckArgs {
+            start_cmd,
+            at,
+            ..args.clone()
+        };
+        both(
+            Build::connect(of_baseline, self, baseline_log),
+            Build::connect(args.clone(), self, &self.incidents),
+        )
+        .await
+    }
+
+    /// The incidents of a gate that has ended without results.
+    async fn try_starts(&self, baseline_log: &IncidentLog) -> Result<Incidents, CommandError> {
+        let logs = Logs {
+            baseline: baseline_log,
+            change: &self.incidents,
+        };
+        let start = async || drop(Box::pin(self.connect_both(baseline_log)).await);
+        try_starts(logs, self.accepted(), start).await
+    }
+
     /// Connects to both builds, or starts them. `None` after a signal.
     async fn connect_builds(
         &self,
@@ -322,18 +351,8 @@ impl<'a> Check<'a> {
                 level.name
             )));
         }
-        let (start_cmd, at) = args.against.in_place_of(&args.start_cmd, &args.at)?;
-        let of_main = CheckArgs {
-            start_cmd,
-            at,
-            ..args.clone()
-        };
-        let connected = both(
-            Build::connect(of_main, self, baseline_log),
-            Build::connect(args.clone(), self, &self.incidents),
-        );
         let [baseline, change] = tokio::select! {
-            builds = connected => builds?,
+            builds = self.connect_both(baseline_log) => builds?,
             () = signals.next() => return Ok(None),
         };
         // A change that has lost its clock is not judged where the baseline is.

@@ -6,7 +6,7 @@ use lookback_account::cost::Estimate;
 use lookback_cases::aws::plan::estimate_cases;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::Criteria;
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::resume::{ResumeStore, TargetIdentity};
 use lookback_cases::run::{Options, Shared, UnsupportedCapabilities};
@@ -155,12 +155,12 @@ impl CheckArgs {
     }
 
     /// How verdicts are compared with the expected ones. `setup` is absent if the target was not contacted.
-    pub(super) fn policy(
+    pub(super) fn criteria(
         &self,
         corpus: &Corpus,
         file: &ExpectationFile,
         setup: Option<&TargetSetup>,
-    ) -> Policy {
+    ) -> Criteria {
         let has_expected_verdicts =
             file.expectations().is_some() || setup.is_some_and(|it| it.is_reference);
         let rules = Rules {
@@ -170,7 +170,7 @@ impl CheckArgs {
             expectations: file.expectations().cloned(),
             strict: self.strict,
         };
-        Policy::new(corpus, &rules, self.tier())
+        Criteria::new(corpus, &rules, self.tier())
     }
 
     pub(super) fn run_options(&self, store: Option<Arc<ResumeStore>>) -> Options {

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::path::Path;
 
 use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::Criteria;
 use lookback_cases::run::CaseResult;
 use lookback_command::{CommandError, columns, print, print_verbatim};
 use lookback_gate::actions::{append_job_summary, is_in_github_actions};
@@ -83,10 +83,10 @@ impl<'a> Output<'a> {
         &self,
         corpus: &Corpus,
         runs: &[CaseResult],
-        policy: &Policy,
+        criteria: &Criteria,
         info: RunInfo,
     ) -> Report {
-        let mut report = Report::of_results(corpus, runs, policy, info.clone());
+        let mut report = Report::of_results(corpus, runs, criteria, info.clone());
         if let Some(level) = self.args.level
             && level.soak
             && !self.args.gate_on_level
@@ -95,7 +95,7 @@ impl<'a> Output<'a> {
             let own_runs = Vec::from_iter(runs.iter().filter(|run| level.has(&run.id)).cloned());
             report = Report {
                 levels: report.levels,
-                ..Report::of_results(corpus, &own_runs, policy, info.clone())
+                ..Report::of_results(corpus, &own_runs, criteria, info.clone())
             };
         }
         if self.selection.is_of_promises {

@@ -61,8 +61,8 @@ pub async fn run(
 
     let took_s = started.elapsed().as_secs_f64();
     let info = args.run_info(selection, &expectation_file, replay.target, took_s);
-    let policy = args.policy(corpus, &expectation_file, None);
-    let report = output.report(corpus, &replay.results, &policy, info);
+    let criteria = args.criteria(corpus, &expectation_file, None);
+    let report = output.report(corpus, &replay.results, &criteria, info);
     let mut evidence = args.evidence(selection, corpus, &report, &replay.results);
     if let count @ 1.. = replay.unrecorded {
         evidence.add_inconclusive([format!("the recording cannot decide {count} of the cases")]);

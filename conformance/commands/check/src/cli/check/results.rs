@@ -110,12 +110,12 @@ impl Check<'_> {
 
     fn rerun_policy(&self, setup: &TargetSetup) -> RerunPolicy {
         let args = self.args;
-        let policy = args.policy(self.corpus, &self.expectation_file, Some(setup));
+        let criteria = args.criteria(self.corpus, &self.expectation_file, Some(setup));
         // In a first look, a case that has had a process to itself needs no explanation.
         let runs_alone = setup.description.movable_clock && setup.started.is_some();
         let needs_explanations = !(self.is_first_look() && runs_alone);
         RerunPolicy {
-            expectations: needs_explanations.then(|| Arc::new(policy)),
+            expectations: needs_explanations.then(|| Arc::new(criteria)),
             doubts_clock: true,
             isolates_crashes: true,
             repeats_lost_connections: true,

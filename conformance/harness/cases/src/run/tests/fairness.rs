@@ -282,36 +282,6 @@ async fn a_step_that_waits_can_be_named_until_its_case_ends() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_case_that_breaks_the_target_runs_last_and_is_reported_as_the_cause() {
-    let restores = AtomicU32::new(0);
-    let target: Arc<dyn Target> = Arc::new(faulty_network(move |request| {
-        let increment = u32::from(request.operation == "RestoreTableToPointInTime");
-        match restores.fetch_add(increment, Ordering::Relaxed) + increment {
-            0 => Delivery::Delivered,
-            _ => Delivery::RespondWith(http_500()),
-        }
-    }));
-    let culprit = "validation/point-in-time-target-missing";
-    let cases = [
-        culprit,
-        "backup-create/refuses-a-missing-backup-name",
-        "restore/all-items",
-    ]
-    .map(case_by_id);
-    let runs = run_all(target.clone(), &cases, &options()).await;
-    let verdicts: Vec<_> = runs.iter().map(|run| run.verdict).collect();
-    assert_eq!(
-        verdicts,
-        [Verdict::Indeterminate, Verdict::Pass, Verdict::Fail]
-    );
-    let reason = runs[0].reason.as_ref().unwrap();
-    assert!(
-        reason.contains(&format!("broken since {culprit}")),
-        "{reason}"
-    );
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_poll_cut_short_by_the_run_limit_fails_only_if_waiting_longer_cannot_help() {
     let table = |status| Ok((200, json!({ "Table": { "TableStatus": status } })));
     for (operation, within_s, answer, verdict) in [

@@ -27,7 +27,7 @@ use crate::verdict::{CaseResult, Verdict, counting_only};
 
 /// Decides whether the result of a case is expected.
 #[derive(Clone, Debug)]
-pub struct Policy {
+pub struct Criteria {
     pub rules: Rules,
     /// The least severe kind of difference that counts.
     pub tier: Tier,
@@ -39,8 +39,8 @@ pub struct Policy {
     placeholders: BTreeSet<String>,
 }
 
-impl Policy {
-    /// A policy that counts differences at least as severe as `tier`.
+impl Criteria {
+    /// Criteria that count differences at least as severe as `tier`.
     pub fn new(corpus: &Corpus, rules: &Rules, tier: Tier) -> Self {
         let mut rules = rules.clone();
         let ages = match &mut rules.expectations {
@@ -73,7 +73,7 @@ impl Policy {
         run.failure.iter().any(|it| known.misses_loss_of(it))
     }
 
-    /// The result to report: the verdict is recomputed without the differences that are less severe than the policy's `tier`.
+    /// The result to report: the verdict is recomputed without the differences that are less severe than `tier`.
     pub fn restricted_to_tiers(&self, run: &CaseResult) -> CaseResult {
         let is_counted = |it: &Finding| it.tier() <= Some(self.tier);
         let failure = run.failure.as_ref();
@@ -191,8 +191,8 @@ mod tests {
             expectations,
             ..Rules::default()
         };
-        let policy = Policy::new(corpus, &rules, Tier::Wording);
-        !policy.needs_no_rerun(&run.into())
+        let criteria = Criteria::new(corpus, &rules, Tier::Wording);
+        !criteria.needs_no_rerun(&run.into())
     }
 
     #[test]
