@@ -123,7 +123,9 @@ pub fn is_judged(result: &CaseResult) -> bool {
 
 pub fn summary(result: &CaseResult) -> String {
     let text = result.failure.as_ref().map(words::summary);
-    let text = text.or(result.reason.clone()).unwrap_or_default();
+    let text = text
+        .or(result.reason.clone().map(|it| it.text))
+        .unwrap_or_default();
     format!("{} blames {:?}: {text}", result.id, blamed_paths(result))
 }
 

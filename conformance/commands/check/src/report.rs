@@ -204,7 +204,7 @@ fn case_report(
         .as_ref()
         .and_then(|it| stored::reason_of(it, &changes));
     let mut run = criteria.restricted_to_tiers(&run);
-    run.reason = run.reason.or(reason);
+    run.reason = run.reason.or(reason.map(Into::into));
     if run.failure.is_none() {
         changes.clear();
     }

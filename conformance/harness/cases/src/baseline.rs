@@ -174,7 +174,7 @@ impl Examined {
     pub fn why_ended(&self) -> String {
         let failure = self.run.failure.as_ref();
         if let Some((_, why)) = failure.and_then(|it| it.ending()) {
-            return plain_names(why);
+            return plain_names(&why);
         }
         if let Some(why) = &self.run.reason {
             return plain_names(why);

@@ -33,6 +33,7 @@ use crate::case::Case;
 pub use crate::case::OWN;
 use crate::corpus::{CorpusError, Source};
 use crate::finding::{Findings, Tier};
+use crate::stored::reason::kind_of;
 use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseResult, Verdict};
 use crate::words;
@@ -265,9 +266,9 @@ impl Expectations {
 
     /// Whether the run's time limit ended the case early, at a step that is known to fail (any step, if none is recorded).
     fn timed_out_at_known_failure(&self, run: &CaseResult) -> bool {
-        let reason = run.reason.as_deref().unwrap_or_default();
+        let reason = run.reason.clone().unwrap_or_default();
         let known = self.differences.get(&run.id);
-        run.is_cut_short() && known.is_none_or(|it| it.explains_timeout(reason))
+        run.is_cut_short() && known.is_none_or(|it| it.explains_timeout(&reason))
     }
 
     fn record_expected(&mut self, run: &CaseResult, prefix: &str) {
@@ -287,12 +288,9 @@ impl Expectations {
             return false;
         }
         // A case that lacked a clock may now be unsupported for another reason.
-        let was_about_setup = matches!(
-            ReasonKind::parse(&known.reason),
-            ReasonKind::Missing(_)
-                | ReasonKind::RejectsValidToo
-                | ReasonKind::TransientStatusMissed
-        );
+        let kind = kind_of(&known.reason);
+        let was_about_setup = kind.depends_on_timing()
+            || matches!(kind, ReasonKind::Missing(_) | ReasonKind::RejectsValidToo);
         if was_about_setup || run.missed_transient_status() {
             return false;
         }
@@ -310,7 +308,7 @@ fn stable_reason(run: &CaseResult, prefix: &str) -> String {
     let text = match run.failure.as_ref().map(Findings::first) {
         Some(Some(it)) => format!("{}: {}", words::step(it), words::difference(it)),
         Some(None) => String::new(),
-        None => run.reason.clone().unwrap_or_default(),
+        None => run.reason.clone().unwrap_or_default().text,
     };
     shortened(&without_run_prefix(&text, prefix), REASON_CHARS_MAX)
 }

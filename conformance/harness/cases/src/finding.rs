@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::story::Told;
 pub use crate::verdict::Verdict;
-use crate::verdict::reason::ReasonKind;
+use crate::verdict::reason::{Reason, ReasonKind};
 pub use assertion::{Assertion, FROM_MODEL, Source};
 pub use checksum::{checksum, mask_volatile};
 pub use harm::Harm;
@@ -77,6 +77,9 @@ pub struct Finding {
     /// The calls that have led to it. JSON leaves them out.
     #[serde(skip)]
     pub told: Option<Arc<Told>>,
+    /// For an early end: the kind of the reason in `got`. JSON has only its text.
+    #[serde(skip)]
+    pub reason_kind: ReasonKind,
 }
 
 /// What tells apart the reads of one step that have the same [`Read`].
@@ -301,6 +304,7 @@ impl Finding {
             aspect: Aspect::default(),
             assertion: None,
             told: None,
+            reason_kind: ReasonKind::Other,
         }
     }
 
@@ -315,11 +319,13 @@ impl Finding {
     }
 
     /// A check that was not made, or items that did not come back, and why.
-    pub fn unchecked(step: StepId, kind: Kind, why: String) -> Self {
+    pub fn unchecked(step: StepId, kind: Kind, why: impl Into<Reason>) -> Self {
+        let why = why.into();
         Self {
             step,
             kind,
-            ..Self::at("", Wanted::Items, Got::Words(why))
+            reason_kind: why.kind,
+            ..Self::at("", Wanted::Items, Got::Words(why.text))
         }
     }
 
@@ -410,15 +416,17 @@ impl Finding {
 
     /// Whether the case ended here because a transient status, such as CREATING, was already over. That depends on latency.
     pub(crate) fn is_missed_status(&self) -> bool {
-        self.early_end_verdict().is_some()
-            && ReasonKind::parse(self.why_unchecked()) == ReasonKind::TransientStatusMissed
+        self.early_end_verdict().is_some() && self.reason_kind.depends_on_timing()
     }
 
     /// Why a check was not made.
-    pub(crate) fn why_unchecked(&self) -> &str {
+    pub(crate) fn why_unchecked(&self) -> Reason {
         match (&self.wanted, &self.got) {
-            (Wanted::Items, Got::Words(why)) => why,
-            _ => "",
+            (Wanted::Items, Got::Words(why)) => Reason {
+                kind: self.reason_kind,
+                text: why.clone(),
+            },
+            _ => Reason::default(),
         }
     }
 }
@@ -469,7 +477,7 @@ impl Findings {
     }
 
     /// If the case went on past a difference and then ended with neither pass nor fail: that verdict and its reason.
-    pub fn ending(&self) -> Option<(Verdict, &str)> {
+    pub fn ending(&self) -> Option<(Verdict, Reason)> {
         let mut findings = self.0.iter();
         findings.find_map(|it| Some((it.early_end_verdict()?, it.why_unchecked())))
     }

@@ -33,6 +33,7 @@ use crate::finding::{Findings, StepId};
 use crate::story::S3File;
 use crate::transcript::evidence::Evidence;
 use crate::verdict::Observed;
+use crate::verdict::reason::{Reason, ReasonKind};
 use crate::verdict::trail::{Exchange, NotCompared, Subject};
 use mismatches::Mismatches;
 
@@ -172,15 +173,15 @@ pub enum Stop {
     /// Later steps depend on a mismatch that is already recorded.
     Blocked,
     /// The target does not offer a capability that the case needs.
-    Unsupported(String),
+    Unsupported(Reason),
     /// A throttle, time-out or similar event prevents a verdict.
-    Indeterminate(String),
+    Indeterminate(Reason),
     /// The target never reached the state that the case tests.
-    StateNotReached(String),
+    StateNotReached(Reason),
     /// The case has missed the transient status that it tests.
-    StatusMissed(String),
+    StatusMissed(Reason),
     /// The response differs from behaviour observed on DynamoDB, but no documentation promises that behaviour.
-    NotPromised(String),
+    NotPromised(Reason),
     /// The step takes so long that a later invocation must resume it.
     Suspend(Suspension),
     /// The target is unreachable, which ends the whole run.
@@ -202,9 +203,15 @@ impl From<Evidence> for Fact {
     }
 }
 
+impl Stop {
+    pub fn state_not_reached(why: impl std::fmt::Display) -> Self {
+        Self::StateNotReached(ReasonKind::StateNotReached.because(why))
+    }
+}
+
 impl From<Unreachable> for Stop {
     fn from(error: Unreachable) -> Self {
-        Self::Indeterminate(error.to_string())
+        Self::Indeterminate(ReasonKind::of_unreachable(&error).because(error))
     }
 }
 

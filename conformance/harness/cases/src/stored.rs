@@ -4,6 +4,7 @@
 //! checksums of that wording, so a change of it needs a migration.
 //!
 //! - [`wording`]: a finding as a [`Difference`]; `reading`: the way back, for results that exist only in that form;
+//! - [`reason`]: the kind of a reason, from its text;
 //! - [`entry`]: what identifies a finding in the expectations of `check`;
 //! - [`outline`]: what identifies a finding of `explore`;
 //! - `expectations`, `recording` and `resume`: the migration of each kind of file.
@@ -12,6 +13,7 @@ pub mod entry;
 pub(crate) mod expectations;
 pub mod outline;
 mod reading;
+pub mod reason;
 pub(crate) mod recording;
 pub(crate) mod resume;
 pub mod wording;
@@ -70,7 +72,7 @@ impl From<&CaseResult> for CaseRun {
         Self {
             id: it.id.clone(),
             verdict: it.verdict,
-            reason: it.reason.clone(),
+            reason: it.reason.as_deref().map(str::to_owned),
             failure: it.failure.as_ref().map(Failure::from),
             observed: it.observed.clone(),
             leftovers: it.leftovers.clone(),
@@ -84,7 +86,7 @@ impl From<&CaseRun> for CaseResult {
         Self {
             id: it.id.clone(),
             verdict: it.verdict,
-            reason: it.reason.clone(),
+            reason: it.reason.clone().map(reason::read),
             failure: it.failure.as_ref().map(Findings::from),
             trail: Default::default(),
             observed: it.observed.clone(),

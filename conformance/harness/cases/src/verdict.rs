@@ -10,8 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::finding::{Blamed, Finding, Findings, Kind, Tier};
 use crate::words;
-pub use reason::NOT_SHOWN;
-use reason::ReasonKind;
+use reason::{Reason, ReasonKind};
 pub use throttles::Throttles;
 pub use trail::Trail;
 
@@ -75,7 +74,7 @@ pub struct CaseResult {
     pub verdict: Verdict,
     /// The reason for a verdict other than pass or fail. Also notes that a case passed only when it was rerun, or that a failed
     /// case broke the target.
-    pub reason: Option<String>,
+    pub reason: Option<Reason>,
     pub failure: Option<Findings>,
     pub observed: Vec<Observed>,
     /// Resources that clean-up could not delete.
@@ -86,11 +85,12 @@ pub struct CaseResult {
 }
 
 impl CaseResult {
+    /// A reason that has a kind needs [`Self::ended`].
     pub fn new(id: &str, verdict: Verdict, reason: Option<String>) -> Self {
         Self {
             id: id.to_owned(),
             verdict,
-            reason,
+            reason: reason.map(Reason::from),
             failure: None,
             observed: Vec::new(),
             leftovers: Vec::new(),
@@ -105,18 +105,26 @@ impl CaseResult {
         Self::new(id, Verdict::Indeterminate, Some(reason))
     }
 
-    /// Adds to the reason of a case that has passed or failed.
+    /// The result of a case that has ended without a pass or a failure.
+    pub fn ended(id: &str, verdict: Verdict, reason: Reason) -> Self {
+        Self {
+            reason: Some(reason),
+            ..Self::new(id, verdict, None)
+        }
+    }
+
+    /// Adds to the text of its reason.
     pub fn add_note(&mut self, note: &str) {
-        self.reason = Some(match self.reason.take() {
-            Some(earlier) => format!("{earlier}; {note}"),
-            None => note.to_owned(),
-        });
+        match &mut self.reason {
+            Some(reason) => reason.text = format!("{}; {note}", reason.text),
+            None => self.reason = Some(note.into()),
+        }
     }
 
     pub fn failed(self, failure: Findings, reason: Option<String>) -> Self {
         Self {
             verdict: Verdict::Fail,
-            reason,
+            reason: reason.map(Reason::from),
             failure: Some(failure),
             ..self
         }
@@ -126,7 +134,7 @@ impl CaseResult {
     pub fn not_judged(self, why: String) -> Self {
         Self {
             verdict: Verdict::Indeterminate,
-            reason: Some(why),
+            reason: Some(why.into()),
             failure: None,
             ..self
         }
@@ -147,7 +155,7 @@ impl CaseResult {
     /// Whether the case checked nothing because a transient status, such as CREATING, ended too soon. That depends on latency
     /// and load.
     pub(crate) fn missed_transient_status(&self) -> bool {
-        self.is_not_shown() && self.reason_kind() == ReasonKind::TransientStatusMissed
+        self.is_not_shown() && self.reason_kind().depends_on_timing()
     }
 
     /// Whether the case failed, and the service returned wrong items.
@@ -193,16 +201,21 @@ impl CaseResult {
 
     /// Whether the case itself is the reason why it has no verdict.
     pub(crate) fn is_faulty_case(&self) -> bool {
-        let reason = self.reason.as_deref().unwrap_or_default();
-        self.verdict == Verdict::Indeterminate && reason.starts_with(reason::FAULTY_CASE)
+        self.is_indeterminate_for(ReasonKind::FaultyCase)
     }
 
     fn is_indeterminate_for(&self, kind: ReasonKind) -> bool {
         self.verdict == Verdict::Indeterminate && self.reason_kind() == kind
     }
 
-    fn reason_kind(&self) -> ReasonKind {
-        ReasonKind::parse(self.reason.as_deref().unwrap_or_default())
+    pub fn reason_kind(&self) -> ReasonKind {
+        self.reason.as_ref().map_or(ReasonKind::Other, |it| it.kind)
+    }
+
+    /// The verdict and its reason. Of a case that has failed and then ended early, they are those of that end.
+    pub fn ending(&self) -> (Verdict, Reason) {
+        let early_end = self.failure.as_ref().and_then(Findings::ending);
+        early_end.unwrap_or_else(|| (self.verdict, self.reason.clone().unwrap_or_default()))
     }
 }
 
@@ -226,7 +239,7 @@ pub struct TargetReport {
 pub fn counting_only(
     findings: &Findings,
     is_counted: impl Fn(&Finding) -> bool,
-) -> (Verdict, Option<String>) {
+) -> (Verdict, Option<Reason>) {
     let counted = findings.counted();
     if counted.is_empty()
         || counted
@@ -237,13 +250,11 @@ pub fn counting_only(
     }
     match findings.ending() {
         // A case that never saw the state that it tests, such as a transient table status, counts as unsupported.
-        Some((_, why)) if ReasonKind::parse(why).is_state_not_reached() => {
-            (Verdict::Unsupported, Some(why.to_owned()))
-        }
-        Some((verdict, why)) => (verdict, Some(why.to_owned())),
+        Some((_, why)) if why.kind.is_state_not_reached() => (Verdict::Unsupported, Some(why)),
+        Some((verdict, why)) => (verdict, Some(why)),
         None if counted.iter().any(|it| it.kind == Kind::NotCompared) => {
             let why = format!("the items were not compared: {}", words::summary(findings));
-            (Verdict::Indeterminate, Some(why))
+            (Verdict::Indeterminate, Some(why.into()))
         }
         None => (Verdict::Pass, None),
     }

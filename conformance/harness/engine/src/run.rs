@@ -13,7 +13,7 @@ use lookback_cases::program::Program;
 use lookback_cases::run::{
     CaseResult, Options, Seat, Slot, TargetLost, Verdict, estimated_idle_s, judge_in,
 };
-use lookback_cases::verdict::reason::NOT_RUN;
+use lookback_cases::verdict::reason::ReasonKind;
 use lookback_client::Target;
 
 use crate::health::may_break_target;
@@ -314,6 +314,7 @@ impl Engine {
 
 /// The result of a program for which no process could be had.
 pub(crate) fn not_run(program: &Program) -> CaseResult {
-    let why = format!("{NOT_RUN}, because no further instance of the service has started");
-    CaseResult::new(&program.id, Verdict::Indeterminate, Some(why))
+    let why =
+        ReasonKind::NotRun.because(", because no further instance of the service has started");
+    CaseResult::ended(&program.id, Verdict::Indeterminate, why)
 }

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use lookback_cases::expectations::KnownDifferences;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::Verdict;
-use lookback_cases::verdict::reason::ReasonKind;
 use lookback_command::counted;
 use lookback_gate::evidence::Evidence;
 use lookback_gate::outcome::{FAILED, NOT_JUDGED};
@@ -75,7 +74,7 @@ pub fn between(before: &Report, now: &Report) -> Vec<CaseChange> {
         // Wrong data is a change all the same.
         if from.and(to).is_some()
             && to.and_then(CaseReport::tier) != Some(Tier::Data)
-            && reasons.any(|reason| ReasonKind::parse(reason) == ReasonKind::TransientStatusMissed)
+            && reasons.any(|reason| reason.kind.depends_on_timing())
         {
             return None;
         }

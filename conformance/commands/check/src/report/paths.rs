@@ -22,6 +22,7 @@ use lookback_cases::expectations::known::Entry;
 use lookback_cases::finding::{Blamed, Findings, RecoveryPath, Tier, Verdict};
 use lookback_cases::pattern::difference::shortened;
 use lookback_cases::run::CaseResult;
+use lookback_cases::stored::reason::kind_of;
 use lookback_cases::words;
 use lookback_command::counted;
 
@@ -120,11 +121,7 @@ pub(super) fn shares(case: &Case, column: Option<RecoveryPath>) -> bool {
 }
 
 /// A case, the column in which it counts, and its ending if it has run.
-type PlacedCase<'c, 'e> = (
-    &'c Case,
-    Option<Option<RecoveryPath>>,
-    Option<CaseEnding<'e>>,
-);
+type PlacedCase<'c, 'e> = (&'c Case, Option<Option<RecoveryPath>>, Option<CaseEnding>);
 
 /// The cases that have a say in a column, each with what it shows there.
 fn shown_in<'c>(
@@ -217,7 +214,7 @@ impl Row {
             let listed = file.expectations.get(&case.id);
             (!file.lacks_verdict_of(&case.id)).then(|| CaseEnding {
                 verdict: listed.map_or(Verdict::Pass, |it| it.verdict),
-                reason: listed.map_or("", |it| &it.reason),
+                reason_kind: kind_of(listed.map_or("", |it| &it.reason)),
                 differences: file.differences.get(&case.id).cloned(),
                 has_evidence_of_blame: file.has_evidence_of_blame(&case.id),
             })
@@ -274,7 +271,7 @@ impl Row {
     fn new<'a>(
         title: String,
         corpus: &Corpus,
-        ending: impl Fn(&Case) -> Option<CaseEnding<'a>>,
+        ending: impl Fn(&Case) -> Option<CaseEnding>,
     ) -> Self {
         let cases = corpus.cases.iter().filter(|it| compares_items(it));
         let cases = Vec::from_iter(cases.map(|case| (case, column_of(case), ending(case))));

@@ -17,9 +17,9 @@ mod formats;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::{Finding, Findings, Verdict};
+use lookback_cases::finding::{Finding, Verdict};
 use lookback_cases::verdict::Throttles;
-use lookback_cases::verdict::reason::{Absence, Prerequisite, ReasonKind};
+use lookback_cases::verdict::reason::{Prerequisite, Reason, ReasonKind};
 use lookback_cases::words;
 use lookback_client::Need;
 use lookback_command::counted;
@@ -256,8 +256,7 @@ fn shown(corpus: &Corpus, report: &Report, promise: &Promise, sampled: &Sampled)
     if !breaches.is_empty() {
         return PromiseSign::Stopped("its test meets the defect of the first row".to_owned());
     }
-    let ending = run.failure.as_ref().and_then(Findings::ending);
-    match ending.unwrap_or((run.verdict, run.reason.as_deref().unwrap_or_default())) {
+    match run.ending() {
         (Verdict::Pass, _) => PromiseSign::Kept,
         // The case has made every check that applies to the choice of this service.
         (Verdict::Unspecified, _) => PromiseSign::Kept,
@@ -269,7 +268,7 @@ fn shown(corpus: &Corpus, report: &Report, promise: &Promise, sampled: &Sampled)
         (Verdict::Pending, _) => {
             PromiseSign::LeftOut("a later run with --resume finishes it".to_owned())
         }
-        (verdict, reason) => without_verdict(case, verdict, reason, report.target.name == "aws"),
+        (verdict, reason) => without_verdict(case, verdict, &reason, report.target.name == "aws"),
     }
 }
 
@@ -283,18 +282,14 @@ fn other_defect(run: &CaseReport, findings: &[&Finding]) -> String {
     }
 }
 
-fn without_verdict(case: &Case, verdict: Verdict, reason: &str, is_aws: bool) -> PromiseSign {
+fn without_verdict(case: &Case, verdict: Verdict, reason: &Reason, is_aws: bool) -> PromiseSign {
     let left_out = |why: &str| PromiseSign::LeftOut(why.to_owned());
-    match (Absence::parse(reason), ReasonKind::parse(reason)) {
+    match reason.kind {
         _ if verdict == Verdict::Indeterminate => PromiseSign::Stopped(words::plain_names(reason)),
-        (Some(Absence::Declared), _) => PromiseSign::NotOffered("declared by --lacks".to_owned()),
-        (Some(Absence::Refused(operation)), _) => {
-            PromiseSign::NotOffered(format!("no {operation}"))
-        }
-        (Some(Absence::Buckets), _) | (_, ReasonKind::Missing(Prerequisite::S3)) => {
-            left_out("needs S3 (--s3-endpoint)")
-        }
-        (_, ReasonKind::Missing(Prerequisite::MovableClock))
+        ReasonKind::Declared => PromiseSign::NotOffered("declared by --lacks".to_owned()),
+        ReasonKind::Refused(operation) => PromiseSign::NotOffered(format!("no {operation}")),
+        kind if kind.lacks_buckets() => left_out("needs S3 (--s3-endpoint)"),
+        ReasonKind::Missing(Prerequisite::MovableClock)
             if case.waits_s() <= REAL_WAIT_S_MAX && !case.needs.contains(&Need::MovableClock) =>
         {
             let wait_s = case.waits_s().ceil();
@@ -302,11 +297,11 @@ fn without_verdict(case: &Case, verdict: Verdict, reason: &str, is_aws: bool) ->
                 "needs --max-wait {wait_s}, or a clock that can be moved"
             ))
         }
-        (_, ReasonKind::Missing(Prerequisite::MovableClock)) => left_out(match is_aws {
+        ReasonKind::Missing(Prerequisite::MovableClock) => left_out(match is_aws {
             true => "takes 35 days (--resume)",
             false => "needs a clock that can be moved",
         }),
-        (_, ReasonKind::Missing(_)) => left_out(reason),
+        ReasonKind::Missing(_) => left_out(reason),
         _ => PromiseSign::Stopped(words::plain_names(reason)),
     }
 }

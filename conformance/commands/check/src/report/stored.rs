@@ -10,7 +10,7 @@ use lookback_cases::expectations::changes::{Change, CountsAtPlace};
 use lookback_cases::finding::{Finding, Findings, Kind};
 use lookback_cases::pattern::difference::shortened;
 use lookback_cases::run::{CaseResult, Observed, Verdict};
-use lookback_cases::stored::{Failure, wording};
+use lookback_cases::stored::{Failure, reason, wording};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -94,7 +94,7 @@ impl From<CaseReport> for StoredCase {
             standing: case.standing,
             expected: case.expected,
             needs_update: case.needs_update,
-            reason: result.reason,
+            reason: result.reason.map(|it| it.text),
             failure: result.failure.as_ref().map(Failure::from),
             observed: result.observed,
             leftovers: result.leftovers,
@@ -114,10 +114,11 @@ impl From<StoredCase> for CaseReport {
         Self {
             result: CaseResult {
                 failure,
+                reason: case.reason.map(reason::read),
                 observed: case.observed,
                 leftovers: case.leftovers,
                 took_s: case.took_s,
-                ..CaseResult::new(&case.id, case.verdict, case.reason)
+                ..CaseResult::new(&case.id, case.verdict, None)
             },
             title: case.title,
             clause: case.clause,
@@ -150,7 +151,8 @@ pub(super) fn found_in(cases: &[CaseReport]) -> BTreeMap<String, StoredFindings>
 /// Replaces what was read from the wording of each failure by the data in the member `found`.
 pub(super) fn restore_found(cases: &mut [CaseReport], mut found: BTreeMap<String, StoredFindings>) {
     for case in cases.iter_mut().filter(|it| it.failure.is_some()) {
-        if let Some(stored) = found.remove(&case.id) {
+        if let Some(mut stored) = found.remove(&case.id) {
+            reason::restore_kinds(&mut stored.findings);
             case.failure = Some(stored.findings);
             case.changes = stored.changes;
             case.dimension = stored.dimension;

@@ -292,7 +292,7 @@ fn repairs_are_counted_and_regressions_shown_in_full() {
     changed.standing = lookback_cases::expectations::Standing::Unexpected;
     for (id, changes) in [("a/better", "gone: x"), ("a/worse", "new: y\ngone: x")] {
         changed.id = id.to_owned();
-        changed.reason = Some(format!("the known failure has changed\n{changes}"));
+        changed.reason = Some(format!("the known failure has changed\n{changes}").into());
         report.cases.push(changed.clone());
     }
     let report = read_back(&report);

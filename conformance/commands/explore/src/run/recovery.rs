@@ -337,6 +337,6 @@ async fn run_on_model(
 pub(crate) fn explanation(run: &CaseResult) -> String {
     match &run.failure {
         Some(failure) => words::summary(failure),
-        None => run.reason.clone().unwrap_or_default(),
+        None => run.reason.clone().unwrap_or_default().text,
     }
 }

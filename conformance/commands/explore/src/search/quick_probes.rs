@@ -59,7 +59,7 @@ impl Features {
         }
         self.support.insert(feature, quick_support(probe, feature));
         if let Some(why) = probe.why_unsupported() {
-            self.reasons.insert(feature, why.to_owned());
+            self.reasons.insert(feature, why);
         }
     }
 
@@ -158,7 +158,7 @@ impl<'a> Search<'a> {
         if settings.is_billed {
             for (feature, why) in BILLED {
                 features.support.insert(feature, Support::Missing);
-                features.reasons.insert(feature, why.to_owned());
+                features.reasons.insert(feature, why);
             }
         }
         let batch = Feature::on_real_clock()

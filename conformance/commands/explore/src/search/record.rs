@@ -64,9 +64,9 @@ impl Explorer {
         if execution.is_uncounted || ignores_later_steps {
             return;
         }
-        summary.not_compared.push(reason.to_owned());
+        summary.not_compared.push(reason.text.clone());
         if let Some(cause) = execution.only_unconfirmed_cause() {
-            summary.unconfirmed.insert(reason.to_owned(), cause.clone());
+            summary.unconfirmed.insert(reason.text, cause.clone());
         }
     }
 

@@ -256,9 +256,7 @@ impl<'a> Search<'a> {
             self.endings.open_paths(),
         );
         if let Some(why) = execution.why_unsupported() {
-            self.summary
-                .left_out
-                .insert(feature.name().to_owned(), why.to_owned());
+            self.summary.left_out.insert(feature.name().to_owned(), why);
             execution.is_uncounted = true;
         }
     }

@@ -92,7 +92,7 @@ impl KnownDifferences {
         changes.dedup();
         let is_known = |early_end: &Finding| {
             early_end.is_missed_status()
-                || self.explains_timeout(early_end.why_unchecked())
+                || self.explains_timeout(&early_end.why_unchecked())
                 || self.has(early_end)
         };
         let standing = match early_end {

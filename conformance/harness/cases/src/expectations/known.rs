@@ -18,7 +18,7 @@ use crate::finding::{
 };
 pub use crate::stored::entry::Entry;
 use crate::verdict::Verdict;
-use crate::verdict::reason::ReasonKind;
+use crate::verdict::reason::{Reason, ReasonKind};
 use crate::words::plain_names;
 
 /// How one case is known to fail: each entry, by its text in a file, with its maximum count.
@@ -201,11 +201,10 @@ impl KnownDifferences {
     }
 
     /// Whether `reason` says that the run's time limit ended a poll early, at a step that is known to fail.
-    pub(crate) fn explains_timeout(&self, reason: &str) -> bool {
-        let reason = plain_names(&mask_volatile(reason));
-        let is_step_in_reason = |entry: &Entry| reason.contains(&plain_names(&entry.step_name));
-        ReasonKind::parse(&reason) == ReasonKind::RunTimeLimit
-            && self.entries().any(is_step_in_reason)
+    pub(crate) fn explains_timeout(&self, reason: &Reason) -> bool {
+        let text = plain_names(&mask_volatile(reason));
+        let is_step_in_reason = |entry: &Entry| text.contains(&plain_names(&entry.step_name));
+        reason.kind == ReasonKind::RunTimeLimit && self.entries().any(is_step_in_reason)
     }
 
     /// Replaces the entries with those of a failure. If the run's time limit ended the case at a known failure, the earlier
@@ -219,7 +218,7 @@ impl KnownDifferences {
             }
         }
         let mut findings = failure.counted().into_iter();
-        if findings.any(|it| self.explains_timeout(it.why_unchecked())) {
+        if findings.any(|it| self.explains_timeout(&it.why_unchecked())) {
             found.0.retain(|_, (entry, _)| entry.tier.is_some());
             self.0.extend(found.0);
         } else {

@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use super::Expectations;
 use crate::case::Case;
 use crate::finding::Finding;
-use crate::verdict::reason::{REJECTS_VALID_TOO, ReasonKind};
+use crate::stored::reason::kind_of;
+use crate::verdict::reason::{Reason, ReasonKind};
 use crate::verdict::{CaseResult, Verdict};
 
 impl Expectations {
@@ -30,10 +31,10 @@ impl Expectations {
     }
 
     /// Why the pass of the case `id` proves nothing, if another of the `runs` shows that.
-    fn doubt(&self, id: &str, runs: &[CaseResult], cases: &[Case]) -> Option<String> {
+    fn doubt(&self, id: &str, runs: &[CaseResult], cases: &[Case]) -> Option<Reason> {
         let listed = self.expectations.get(id)?;
         // Once an update has accepted the wrong rejection, the doubt lasts as long as that does.
-        let was_doubted = ReasonKind::parse(&listed.reason) == ReasonKind::RejectsValidToo;
+        let was_doubted = kind_of(&listed.reason) == ReasonKind::RejectsValidToo;
         if listed.verdict != Verdict::Fail && !was_doubted {
             return None;
         }
@@ -45,12 +46,12 @@ impl Expectations {
             let rejection = findings.find(|it| {
                 it.is_wrong_rejection() && expects_error_of(case, it) && (was_doubted || is_new(it))
             })?;
-            Some(format!(
-                "{REJECTS_VALID_TOO}{} returns {} in {}",
+            Some(ReasonKind::RejectsValidToo.because(format!(
+                "{} returns {} in {}",
                 rejection.step.operation(),
                 crate::words::outcome(rejection.got.reply()?),
                 other.id
-            ))
+            )))
         })
     }
 }

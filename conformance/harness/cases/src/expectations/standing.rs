@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::Expectations;
 use crate::finding::Tier;
 use crate::knowledge::{Strictness, Weight};
+use crate::stored::reason::kind_of;
 use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseResult, Verdict};
 
@@ -58,12 +59,12 @@ impl Rules {
         }
         let known = file.and_then(|file| file.expectations.get(&run.id));
         let expected_verdict = known.map_or(Verdict::Pass, |expected| expected.verdict);
-        let known_reason = known.map(|it| ReasonKind::parse(&it.reason));
+        let known_reason = known.map(|it| kind_of(&it.reason));
         let has_wrong_data = run.failure.iter().any(|it| it.tier() == Tier::Data);
         match (run.verdict, expected_verdict) {
             // The recorded run has missed a short-lived status, such as CREATING, and so cannot say how the service behaves in it.
             (Verdict::Pass | Verdict::Fail, _)
-                if known_reason == Some(ReasonKind::TransientStatusMissed) && !has_wrong_data =>
+                if known_reason.is_some_and(ReasonKind::depends_on_timing) && !has_wrong_data =>
             {
                 Standing::Expected
             }

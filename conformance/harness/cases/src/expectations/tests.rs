@@ -10,7 +10,7 @@ use crate::finding::Tier;
 use crate::knowledge::Weight;
 use crate::pattern::Difference;
 use crate::stored::Failure;
-use crate::verdict::reason::CUT_SHORT;
+use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseResult, Verdict};
 
 fn run(id: &str, verdict: Verdict) -> CaseResult {
@@ -22,7 +22,7 @@ fn run(id: &str, verdict: Verdict) -> CaseResult {
         answer: None,
     };
     CaseResult {
-        reason: (verdict == Verdict::Unsupported).then(|| "UnknownOperationException".to_owned()),
+        reason: (verdict == Verdict::Unsupported).then(|| "UnknownOperationException".into()),
         failure: (verdict == Verdict::Fail).then(|| (&failure).into()),
         ..CaseResult::new(id, verdict, None)
     }
@@ -144,7 +144,7 @@ fn a_generated_reason_masks_the_run_specific_name_prefix() {
 fn a_known_failure_survives_a_run_that_is_too_short_to_reproduce_it() {
     let rules = rules_expecting(Verdict::Fail);
     let mut timed_out = run("a/b", Verdict::Indeterminate);
-    timed_out.reason = Some(format!("{CUT_SHORT}, the case allows 60 s"));
+    timed_out.reason = Some(ReasonKind::RunTimeLimit.because(", the case allows 60 s"));
     let result = standing(&rules, &timed_out, Weight::Firm);
     assert_eq!(result, Standing::Expected);
     let mut file = rules.expectations.unwrap();

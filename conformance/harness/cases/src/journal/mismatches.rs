@@ -26,6 +26,7 @@ use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepId, Want
 use crate::pattern::Difference;
 use crate::program::{Action, Program, flattened};
 use crate::stored::{Failure, finding_of};
+use crate::verdict::reason::Reason;
 use crate::verdict::{CaseResult, Verdict};
 use crate::words;
 
@@ -194,7 +195,7 @@ impl Mismatches {
     }
 
     /// Records that a case which had already failed ended at `step`, for a reason that would otherwise have given it this `verdict`.
-    fn note_early_end(&mut self, program: &Program, step: &StepId, verdict: Verdict, why: String) {
+    fn note_early_end(&mut self, program: &Program, step: &StepId, verdict: Verdict, why: Reason) {
         let end = Finding::unchecked(step.clone(), Kind::EarlyEnd(verdict), why);
         self.skipped_checks.push(end);
         self.skip_comparison(program, step.index, Gap::default());

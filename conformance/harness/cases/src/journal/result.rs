@@ -9,7 +9,7 @@ use super::{Fact, Journal, Stop, Weight};
 use crate::case::typed::untyped;
 use crate::finding::{Finding, Findings};
 use crate::program::{Action, Program, flattened};
-use crate::verdict::reason::{CONTINUED_LATE, FAULTY_CASE};
+use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseResult, Trail, Verdict};
 use crate::words::summary;
 
@@ -88,7 +88,10 @@ fn of_completed_case(program: &Program) -> CaseResult {
         return result(Verdict::Unspecified, Some(reason.clone()));
     }
     match why_a_pass_proves_nothing(program) {
-        Some(why) => result(Verdict::Indeterminate, Some(format!("{FAULTY_CASE}{why}"))),
+        Some(why) => {
+            let reason = ReasonKind::FaultyCase.because(why);
+            CaseResult::ended(&program.id, Verdict::Indeterminate, reason)
+        }
         None => result(Verdict::Pass, None),
     }
 }
@@ -96,41 +99,41 @@ fn of_completed_case(program: &Program) -> CaseResult {
 /// The result of a case that has failed or ended early. `late_s` is by how many seconds a suspended case has missed its deadline for
 /// resuming, or 0.
 fn of_stopped_case(program: &Program, stop: Stop, late_s: f64) -> CaseResult {
-    let result = |verdict, reason| CaseResult::new(&program.id, verdict, reason);
+    let ended = |verdict, reason| CaseResult::ended(&program.id, verdict, reason);
+    let bare = |verdict| CaseResult::new(&program.id, verdict, None);
     match stop {
         // The case was resumed late, so a time-limited guarantee may have expired.
         Stop::Fail(failure) if late_s > 0.0 => {
-            let why = format!("{CONTINUED_LATE} by {late_s:.0} s: {}", summary(&failure));
-            result(Verdict::Indeterminate, Some(why))
+            let why = format!(" by {late_s:.0} s: {}", summary(&failure));
+            ended(Verdict::Indeterminate, ReasonKind::ResumedLate.because(why))
         }
         Stop::Fail(failure) => match &program.unspecified {
             Some(reason) => {
                 let why = format!("{reason}; recorded at {}", summary(&failure));
-                result(Verdict::Unspecified, Some(why))
+                ended(Verdict::Unspecified, why.into())
             }
             None => CaseResult {
                 failure: Some(failure),
-                ..result(Verdict::Fail, None)
+                ..bare(Verdict::Fail)
             },
         },
         // `Mismatches::merged` has normally replaced this by the failure that has blocked the case.
-        Stop::Blocked => result(Verdict::Fail, None),
-        Stop::Unsupported(why) => result(Verdict::Unsupported, Some(why)),
+        Stop::Blocked => bare(Verdict::Fail),
+        Stop::Unsupported(why) => ended(Verdict::Unsupported, why),
         // The target never reached the state under test. The case has a known right response, so it counts as unsupported, which
         // reduces the reported coverage.
         Stop::StateNotReached(why) | Stop::StatusMissed(why) if program.unspecified.is_none() => {
-            result(Verdict::Unsupported, Some(why))
+            ended(Verdict::Unsupported, why)
         }
         // The right response is not known, or not promised, so the case can neither pass nor fail.
         Stop::StateNotReached(why) | Stop::StatusMissed(why) | Stop::NotPromised(why) => {
-            result(Verdict::Unspecified, Some(why))
+            ended(Verdict::Unspecified, why)
         }
-        Stop::Indeterminate(why) | Stop::TargetLost(why) => {
-            result(Verdict::Indeterminate, Some(why))
-        }
+        Stop::TargetLost(why) => ended(Verdict::Indeterminate, why.into()),
+        Stop::Indeterminate(why) => ended(Verdict::Indeterminate, why),
         // A suspension gets here only if the runner has refused it, because a write may have been applied twice. The runner then
         // fills in the reason.
-        Stop::Suspend(_) => result(Verdict::Indeterminate, None),
+        Stop::Suspend(_) => bare(Verdict::Indeterminate),
     }
 }
 

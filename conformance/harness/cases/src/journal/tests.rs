@@ -33,7 +33,7 @@ fn completed() -> Fact {
 
 /// The case stops early, because the service lacks a capability that it needs.
 fn unsupported() -> Fact {
-    Fact::Ended(Err(Stop::Unsupported(String::new())))
+    Fact::Ended(Err(Stop::Unsupported(Default::default())))
 }
 
 /// The result of a journal with these facts.

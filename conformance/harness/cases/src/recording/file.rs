@@ -139,7 +139,11 @@ impl Recorder {
         let mut entry = RecordedCase {
             case: program.id.clone(),
             verdict: run.verdict,
-            invalid_reason: run.reason.clone().filter(|_| is_target_broken),
+            invalid_reason: run
+                .reason
+                .as_deref()
+                .filter(|_| is_target_broken)
+                .map(str::to_owned),
             source: None,
             events: journal.into_events(),
         };

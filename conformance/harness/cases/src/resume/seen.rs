@@ -2,6 +2,7 @@
 
 use super::state::{Entry, Stage};
 use crate::finding::{Finding, Findings};
+use crate::stored::reason::restore_kinds;
 use crate::verdict::{CaseResult, Verdict};
 
 const NOT_FOUND_AGAIN: &str = "an earlier run of the case has found this";
@@ -38,13 +39,14 @@ impl Entry {
     pub(super) fn with_kept_findings(&self, latest: CaseResult) -> CaseResult {
         let mut all = latest.failure.clone().unwrap_or_default();
         let mut forgotten = Findings(self.findings.clone());
+        restore_kinds(&mut forgotten);
         forgotten.0.retain(|it| !has(&all.0, it));
         let can_wait = latest.verdict == Verdict::Pending && !forgotten.has_wrong_items();
         if forgotten.0.is_empty() || can_wait {
             return latest;
         }
         let reason = match latest.verdict {
-            Verdict::Fail => latest.reason.clone(),
+            Verdict::Fail => latest.reason.clone().map(|it| it.text),
             _ => Some(NOT_FOUND_AGAIN.to_owned()),
         };
         all.0.append(&mut forgotten.0);

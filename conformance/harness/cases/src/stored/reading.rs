@@ -58,7 +58,9 @@ pub fn finding_of(main_step: &str, difference: &Difference) -> Finding {
     let finding = match kind {
         Kind::NotReturned | Kind::NotCompared | Kind::EarlyEnd(_) => {
             let why = got.strip_prefix(NO_ITEMS).unwrap_or(got);
-            Finding::unchecked(step, kind, why.to_owned())
+            let mut unchecked = Finding::unchecked(step, kind, why);
+            super::reason::restore_kind(&mut unchecked);
+            unchecked
         }
         kind => {
             let wanted = wanted_of(&step, &place, expected);

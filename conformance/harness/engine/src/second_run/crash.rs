@@ -152,10 +152,13 @@ fn failed(program: &Program, mut run: CaseResult, failure: Findings) -> CaseResu
         // No response counts against a service in such a case. A crash does, and as a failure it can be listed in expectations.
         Some(why) if run.trail.outage.is_none() => CaseResult {
             verdict: Verdict::Unspecified,
-            reason: Some(format!(
-                "{why}; recorded at {}",
-                lookback_cases::words::summary(&failure)
-            )),
+            reason: Some(
+                format!(
+                    "{why}; recorded at {}",
+                    lookback_cases::words::summary(&failure)
+                )
+                .into(),
+            ),
             ..run
         },
         _ => run.failed(failure, None),

@@ -29,10 +29,6 @@ pub async fn note_doubts(corpus: &Corpus, runs: &mut [CaseResult]) {
             words::step(shared),
             words::got(shared)
         );
-        run.reason = Some(match &run.reason {
-            Some(reason) => format!("{reason}; {doubt}"),
-            None => doubt,
-        });
         // The usual words for items that have not come back would call the request valid.
         let is_unreturned = |it: &Finding| it.kind == Kind::NotReturned;
         if on_model.0.iter().any(is_unreturned) {
@@ -40,5 +36,6 @@ pub async fn note_doubts(corpus: &Corpus, runs: &mut [CaseResult]) {
                 finding.got = Got::words(format!("{} has failed", shared.operation()));
             }
         }
+        run.add_note(&doubt);
     }
 }

@@ -13,7 +13,6 @@ use lookback_cases::finding::{Finding, Tier};
 use lookback_cases::json::{Json, anywhere};
 use lookback_cases::run::Verdict;
 use lookback_cases::verdict::counting_only;
-use lookback_cases::verdict::reason::ReasonKind;
 use lookback_client::Need;
 use serde_json::Value;
 
@@ -55,7 +54,7 @@ impl Level {
         let is_data_case = case.kind().is_data_case();
         let state_not_reached = reason
             .as_ref()
-            .is_some_and(|it| ReasonKind::parse(it).is_state_not_reached());
+            .is_some_and(|it| it.kind.is_state_not_reached());
         match verdict {
             _ if case.unspecified.is_some() || has_field(case, needs_kms) => None,
             Verdict::Pass => Some(verdict),

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing;
-use lookback_cases::finding::{Findings, RecoveryPath, Verdict};
+use lookback_cases::finding::{RecoveryPath, Verdict};
 use lookback_cases::verdict::coverage::of_ending;
-use lookback_cases::verdict::reason::ReasonKind;
 use lookback_gate::evidence::{Coverage, EXPECTATIONS, Evidence};
 
 use super::shows::{CaseEnding, Shows, of_path};
@@ -54,12 +53,10 @@ fn shows(corpus: &Corpus, case: &Case, run: &CaseReport, path: RecoveryPath) -> 
 }
 
 fn of_case(corpus: &Corpus, case: &Case, run: &CaseReport, path: RecoveryPath) -> Coverage {
-    let reason = run.reason.as_deref().unwrap_or_default();
     if let Shows::RightData | Shows::WrongData | Shows::NoData = shows(corpus, case, run, path) {
         return Coverage::Judged;
     }
-    let early_end = run.failure.as_ref().and_then(Findings::ending);
-    let coverage = match early_end.unwrap_or((run.verdict, reason)) {
+    let coverage = match run.ending() {
         (Verdict::Pending, _) => Coverage::left_out("--resume, until a later run"),
         (Verdict::Fail, _) if run.standing == Standing::Weak => {
             Coverage::left_out("weak evidence (--strict)")
@@ -74,12 +71,11 @@ fn of_case(corpus: &Corpus, case: &Case, run: &CaseReport, path: RecoveryPath) -
         // Unlike the cases that exist to judge a path, others may need a state that a correct service never has.
         (verdict, why)
             if !case.kind().is_data_case()
-                && (verdict == Verdict::Unspecified
-                    || ReasonKind::parse(why).is_state_not_reached()) =>
+                && (verdict == Verdict::Unspecified || why.kind.is_state_not_reached()) =>
         {
             Coverage::left_out("the preconditions of its cases")
         }
-        (verdict, why) => of_ending(path, verdict, why),
+        (verdict, why) => of_ending(path, verdict, &why),
     };
     match coverage.is_missing() && run.expected.is_some() {
         true => Coverage::left_out(EXPECTATIONS),

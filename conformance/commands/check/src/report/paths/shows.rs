@@ -7,6 +7,7 @@ use lookback_cases::expectations::KnownDifferences;
 use lookback_cases::expectations::known::Entry;
 use lookback_cases::finding::{Blamed, Kind, RecoveryPath, StepId, StepKind, Tier, Verdict};
 use lookback_cases::run::CaseResult;
+use lookback_cases::run::CaseResult;
 use lookback_cases::verdict::reason::ReasonKind;
 
 /// What one case shows about the data of the live table, or of its recovery path.
@@ -29,19 +30,19 @@ pub(super) enum Shows {
 }
 
 /// How a case has ended.
-pub(super) struct CaseEnding<'a> {
+pub(super) struct CaseEnding {
     pub verdict: Verdict,
-    pub reason: &'a str,
+    pub reason_kind: ReasonKind,
     pub differences: Option<KnownDifferences>,
     /// False if an early release has recorded it, whose blame says too little about other paths than the case's own.
     pub has_evidence_of_blame: bool,
 }
 
-impl<'a> CaseEnding<'a> {
-    pub fn of_run(run: &'a CaseResult) -> Self {
+impl CaseEnding {
+    pub fn of_run(run: &CaseResult) -> Self {
         Self {
             verdict: run.verdict,
-            reason: run.reason.as_deref().unwrap_or_default(),
+            reason_kind: run.reason_kind(),
             differences: run.failure.as_ref().map(KnownDifferences::of),
             has_evidence_of_blame: true,
         }
@@ -55,8 +56,8 @@ impl<'a> CaseEnding<'a> {
 }
 
 /// What a case shows unless it has failed in a known way.
-fn without_differences(ending: &CaseEnding<'_>) -> Shows {
-    match (ending.verdict, ReasonKind::parse(ending.reason)) {
+fn without_differences(ending: &CaseEnding) -> Shows {
+    match (ending.verdict, ending.reason_kind) {
         (Verdict::Pass, _) => Shows::RightData,
         (Verdict::Unsupported, ReasonKind::Missing(_)) => Shows::NotRun,
         (Verdict::Unsupported, kind) if kind.is_state_not_reached() => Shows::NotRun,
@@ -65,7 +66,7 @@ fn without_differences(ending: &CaseEnding<'_>) -> Shows {
     }
 }
 
-fn entries<'e>(ending: &'e CaseEnding<'_>) -> Option<Vec<&'e Entry>> {
+fn entries(ending: &CaseEnding) -> Option<Vec<&Entry>> {
     let differences = ending
         .differences
         .as_ref()
@@ -125,7 +126,7 @@ pub(super) fn live_defect(
     }
 }
 
-pub(super) fn of_live_table(corpus: &Corpus, case: &Case, ending: &CaseEnding<'_>) -> Shows {
+pub(super) fn of_live_table(corpus: &Corpus, case: &Case, ending: &CaseEnding) -> Shows {
     let Some(entries) = entries(ending) else {
         return without_differences(ending);
     };
@@ -144,7 +145,7 @@ pub(super) fn of_path(
     corpus: &Corpus,
     case: &Case,
     column: Option<RecoveryPath>,
-    ending: &CaseEnding<'_>,
+    ending: &CaseEnding,
 ) -> Shows {
     let Some(entries) = entries(ending) else {
         return without_differences(ending);
@@ -202,7 +203,7 @@ pub(super) fn against_path(
     corpus: &Corpus,
     case: &Case,
     path: RecoveryPath,
-    ending: &CaseEnding<'_>,
+    ending: &CaseEnding,
 ) -> Option<Shows> {
     let is_about_path = |it: &&Entry| match it.blamed {
         Blamed::Unjudged => RecoveryPath::of_comparison(case, &it.step) == Some(path),
@@ -215,7 +216,7 @@ pub(super) fn against_path(
 
 #[cfg(test)]
 mod tests {
-    use lookback_cases::finding::{Finding, Findings, Got, Place, Wanted};
+    use lookback_cases::finding::{Finding, Got, Place, Wanted};
 
     use super::*;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lookback_cases::expectations::Standing;
 use lookback_cases::pattern::difference::shortened;
 use lookback_cases::run::Verdict;
-use lookback_cases::verdict::NOT_SHOWN;
+use lookback_cases::verdict::reason::ReasonKind;
 use lookback_command::counted;
 use lookback_reporting::lines::Lines;
 
@@ -109,7 +109,7 @@ fn why_unsupported(report: &Report) -> String {
     {
         let reason = case.reason.as_deref().unwrap_or_default();
         *counts
-            .entry(reason.trim_start_matches(NOT_SHOWN))
+            .entry(reason.trim_start_matches(ReasonKind::StateNotReached.prefix()))
             .or_default() += 1;
     }
     let Some((reason, count)) = counts.iter().max_by_key(|(_, count)| **count) else {

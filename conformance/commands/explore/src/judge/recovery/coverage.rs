@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_cases::finding::RecoveryPath;
 use lookback_cases::run::Verdict;
 use lookback_cases::verdict::coverage::of_ending;
+use lookback_cases::verdict::reason::Reason;
 use lookback_gate::causes::not_offered;
 use lookback_gate::evidence::{Coverage, EXPECTATIONS};
 use lookback_machine::Feature;
@@ -29,20 +30,17 @@ pub(crate) struct ProbeEndings {
 /// How a probe ended that did not pass.
 struct ProbeEnding {
     verdict: Verdict,
-    why: String,
+    why: Reason,
 }
 
 impl ProbeEnding {
     /// `None` if the probe has passed.
     fn of(probe: &Execution) -> Option<Self> {
         match probe.inconclusive_verdict() {
-            Some((verdict, why)) => Some(Self {
-                verdict,
-                why: why.to_owned(),
-            }),
+            Some((verdict, why)) => Some(Self { verdict, why }),
             None if probe.run.failure.is_some() => Some(Self {
                 verdict: Verdict::Fail,
-                why: explanation(&probe.run),
+                why: explanation(&probe.run).into(),
             }),
             None => None,
         }

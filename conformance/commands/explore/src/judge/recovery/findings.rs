@@ -11,6 +11,7 @@
 use lookback_cases::finding::{Blamed, Harm, Tier};
 use lookback_cases::run::Verdict;
 use lookback_cases::stored::outline::StepDifference;
+use lookback_cases::verdict::reason::Reason;
 use lookback_engine::{Explanation, Ruling};
 use lookback_reproduce::Failure;
 
@@ -100,9 +101,9 @@ impl Execution {
     }
 
     /// The verdict and the reason, if the program ended inconclusively: it neither passed nor failed.
-    pub fn inconclusive_verdict(&self) -> Option<(Verdict, &str)> {
+    pub fn inconclusive_verdict(&self) -> Option<(Verdict, Reason)> {
         if let Some(why) = &self.not_judged {
-            return Some((Verdict::Indeterminate, why));
+            return Some((Verdict::Indeterminate, why.clone().into()));
         }
         self.early_end()
     }
@@ -118,11 +119,11 @@ impl Execution {
         (matches!(explanation, Explanation::ClockInDoubt) && is_alone).then_some(cause)
     }
 
-    fn early_end(&self) -> Option<(Verdict, &str)> {
+    fn early_end(&self) -> Option<(Verdict, Reason)> {
         match (&self.run.failure, self.run.verdict) {
             (Some(failure), _) => failure.ending(),
             (None, Verdict::Pass) => None,
-            (None, verdict) => Some((verdict, self.run.reason.as_deref().unwrap_or_default())),
+            (None, _) => Some(self.run.ending()),
         }
     }
 }

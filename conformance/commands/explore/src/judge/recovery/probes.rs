@@ -10,9 +10,9 @@ use crate::settings::Support;
 
 impl Execution {
     /// The reason, if the program has ended because the service does not offer something that it needs.
-    pub(crate) fn why_unsupported(&self) -> Option<&str> {
+    pub(crate) fn why_unsupported(&self) -> Option<String> {
         match self.inconclusive_verdict() {
-            Some((Verdict::Unsupported, why)) => Some(why),
+            Some((Verdict::Unsupported, why)) => Some(why.text),
             _ => None,
         }
     }

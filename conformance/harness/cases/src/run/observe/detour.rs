@@ -26,6 +26,7 @@ use crate::stored::recording::Added;
 use crate::transcript::evidence::Evidence;
 use crate::transcript::key_of;
 use crate::transcript::writes::writes_items;
+use crate::verdict::reason::Reason;
 
 /// The errors of a write that has no effect because of what it says, and not because of its table's status.
 const ERRORS_OF_THE_WRITE: [&str; 4] = [
@@ -44,7 +45,7 @@ pub struct Detours {
     /// The operations and errors that have been reported.
     reported: BTreeSet<(String, Option<String>)>,
     /// Why a write that the case lists was not sent.
-    pub unsupported: Option<String>,
+    pub unsupported: Option<Reason>,
     /// Whether the service has refused to store an item of a random program, so that it may rightly reject an update of that.
     lacks_item: bool,
     /// Whether the service has rejected a consistent Scan or Query, and accepted it without that field.

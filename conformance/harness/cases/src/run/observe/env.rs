@@ -94,7 +94,7 @@ impl<'a> Env<'a> {
     /// Ends the case if the run was interrupted, or its time is up.
     pub fn check_interrupted(&self) -> Result<(), Stop> {
         if self.options.has_to_stop() {
-            return Err(Stop::Indeterminate("interrupted".to_owned()));
+            return Err(Stop::Indeterminate("interrupted".into()));
         }
         self.check_wait(Instant::now())
     }
@@ -102,7 +102,7 @@ impl<'a> Env<'a> {
     /// Ends the case if the time limit of the run allows no more of a wait that began at this time.
     pub fn check_wait(&self, began_at: Instant) -> Result<(), Stop> {
         if self.shared().time_limit.ends_wait(began_at) {
-            return Err(Stop::Indeterminate(GIVEN_UP.to_owned()));
+            return Err(Stop::Indeterminate(GIVEN_UP.into()));
         }
         Ok(())
     }

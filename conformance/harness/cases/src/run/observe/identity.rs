@@ -52,7 +52,7 @@ pub async fn bind_identity(session: &mut Session<'_>, arn: Option<&str>) -> Resu
 /// Creates a table and parses its ARN. If no valid ARN is returned, guesses from the configured region and access key.
 async fn identity_from_probe_table(session: &mut Session<'_>) -> Result<Identity, Stop> {
     let spec: TableSpec = serde_json::from_value(json!({}))
-        .map_err(|error| Stop::Indeterminate(error.to_string()))?;
+        .map_err(|error| Stop::Indeterminate(error.to_string().into()))?;
     let name = format!("{}-probe", session.resources.prefix);
     let answer = session
         .call("CreateTable", &spec.create_body(&name))

@@ -13,7 +13,7 @@ use crate::case::Case;
 use crate::program::Program;
 use crate::run::Answer;
 use crate::sync::lock;
-use crate::verdict::reason::DECLARED;
+use crate::verdict::reason::{Reason, ReasonKind};
 
 /// No case runs without these, so declaring one missing would only hide every result.
 const NEEDED_BY_ALL: [&str; 3] = ["CreateTable", "DescribeTable", "DeleteTable"];
@@ -105,7 +105,7 @@ impl UnsupportedCapabilities {
     }
 
     /// The reason to skip a case, if it needs a capability that is declared missing.
-    pub(crate) fn reason_to_skip(&self, program: &Program) -> Option<String> {
+    pub(crate) fn reason_to_skip(&self, program: &Program) -> Option<Reason> {
         let group = program.id.split('/').next().unwrap_or_default();
         let needs = program.needs.iter().map(|need| need.name());
         let names: Vec<&str> = capability::of_group(group).chain(needs).collect();
@@ -113,7 +113,7 @@ impl UnsupportedCapabilities {
     }
 
     /// The reason not to send a request, if it uses a capability that is declared missing.
-    pub(crate) fn reason_not_to_send(&self, request: &Request) -> Option<String> {
+    pub(crate) fn reason_not_to_send(&self, request: &Request) -> Option<Reason> {
         let declared = self.declared.iter().map(String::as_str);
         let fields = declared.filter(|name| capability::is_member_of(name, request));
         self.reason(capabilities_used(request).chain(fields))
@@ -179,8 +179,8 @@ impl UnsupportedCapabilities {
     }
 
     /// The reason for an unsupported verdict, if one of these capabilities is declared missing.
-    fn reason<'n>(&self, mut names: impl Iterator<Item = &'n str>) -> Option<String> {
+    fn reason<'n>(&self, mut names: impl Iterator<Item = &'n str>) -> Option<Reason> {
         let name = names.find(|name| self.declared.contains(*name))?;
-        Some(format!("{DECLARED}{name}"))
+        Some(ReasonKind::Declared.because(name))
     }
 }

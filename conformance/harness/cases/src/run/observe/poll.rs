@@ -26,7 +26,7 @@ use crate::margins::{DESCRIPTION_STALE_S, INDEX_WITHIN_S};
 use crate::program::{Action, Program, flattened};
 use crate::run::Answer;
 use crate::run::schedule::slots::LEND_SLOT_AFTER;
-use crate::verdict::reason::CUT_SHORT;
+use crate::verdict::reason::{Reason, ReasonKind};
 
 /// The default first pause, in seconds.
 const FIRST_PAUSE_S: f64 = 0.25;
@@ -144,7 +144,7 @@ pub struct Poll {
     is_strict: bool,
     overtime: Option<Wait>,
     /// The reason of the case's verdict, if the overtime has run out and that proves nothing.
-    unjudged: Option<String>,
+    unjudged: Option<Reason>,
 }
 
 impl Poll {
@@ -278,7 +278,8 @@ impl Poll {
                 }
                 Progress::TooSlow => {
                     let why = "the service is still filling an index; raise --max-wait";
-                    self.unjudged = Some(format!("{CUT_SHORT}: {}: {why}", session.at));
+                    self.unjudged =
+                        Some(ReasonKind::RunTimeLimit.because(format!(": {}: {why}", session.at)));
                     return Ok(false);
                 }
             }
@@ -355,12 +356,13 @@ impl Poll {
         // A step says that the work ends at all, and hours have passed on a movable clock.
         let is_unjudged = is_slow || !self.has_movable_clock || session.at.path.is_empty();
         self.unjudged = is_unjudged.then(|| {
-            format!(
-                "{CUT_SHORT}: {}: the service still reports {} {timed_out} beyond the case's {} s; raise --max-wait",
+            let why = format!(
+                ": {}: the service still reports {} {timed_out} beyond the case's {} s; raise --max-wait",
                 session.at,
                 work.unwrap_or_default(),
                 self.within_s
-            )
+            );
+            ReasonKind::RunTimeLimit.because(why)
         });
         false
     }
@@ -437,11 +439,11 @@ impl Poll {
                 Stop::Fail(failure) => crate::words::summary(failure),
                 _ => String::new(),
             };
-            return Stop::Indeterminate(format!(
-                "{CUT_SHORT}, the case allows {} s and the run {} s (see --max-wait): {last}",
+            return Stop::Indeterminate(ReasonKind::RunTimeLimit.because(format!(
+                ", the case allows {} s and the run {} s (see --max-wait): {last}",
                 self.within_s,
                 real_s.unwrap_or(self.allowed_s)
-            ));
+            )));
         }
         fail
     }

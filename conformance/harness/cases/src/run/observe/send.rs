@@ -23,7 +23,7 @@ use crate::run::observe::cursor::Cursor;
 use crate::run::schedule::attempt::AmbiguousWrite;
 use crate::run::steps::suspend::save_before_sending;
 use crate::transcript::requests::is_read;
-use crate::verdict::reason::{Absence, FAULTY_CASE, Prerequisite};
+use crate::verdict::reason::{Prerequisite, ReasonKind};
 
 /// The pause between two tries of a request that exceeds a concurrency quota, in seconds.
 const QUOTA_PAUSE_S: f64 = 10.0;
@@ -51,8 +51,10 @@ fn stop_at(at: &Cursor, error: &Unreachable) -> Stop {
         (Unreachable::Refused(why), _) => {
             return Stop::TargetLost(format!("{at}: cannot connect ({why})"));
         }
-        (_, Some(why)) => format!("{FAULTY_CASE}{at}: {why}. {OWN_RESOURCES_ONLY}"),
-        (_, None) => format!("{at}: {error}"),
+        (_, Some(why)) => {
+            ReasonKind::FaultyCase.because(format!("{at}: {why}. {OWN_RESOURCES_ONLY}"))
+        }
+        (_, None) => ReasonKind::of_unreachable(error).because(format!("{at}: {error}")),
     })
 }
 
@@ -337,7 +339,7 @@ impl Session<'_> {
         match answer.not_implemented().filter(|_| is_well_formed) {
             Some(why) => {
                 self.env.lacks().note_unimplemented(request, answer);
-                let reason = Absence::refusal(&request.operation, &why);
+                let reason = ReasonKind::of_refused(&request.operation).because(format!(": {why}"));
                 Err(Stop::Unsupported(reason))
             }
             None => Ok(()),

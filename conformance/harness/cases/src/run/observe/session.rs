@@ -92,7 +92,7 @@ impl<'a> Session<'a> {
 
     /// Ends the case without a verdict, at the current step.
     pub fn give_up(&self, why: impl std::fmt::Display) -> Stop {
-        Stop::Indeterminate(format!("{at}: {why}", at = self.at))
+        Stop::Indeterminate(format!("{at}: {why}", at = self.at).into())
     }
 
     /// Begins requests that are no part of the case.

@@ -16,7 +16,7 @@ use crate::journal::Stop;
 use crate::json::{Json, body_of};
 use crate::program::{Action, flattened};
 use crate::run::Answer;
-use crate::verdict::reason::{NOT_SHOWN, STATUS_MISSED};
+use crate::verdict::reason::ReasonKind;
 
 /// In a control attempt, the status has to last this many times the interval from its start to the response of the omitted request.
 const DURATION_MARGIN: f64 = 4.0;
@@ -286,14 +286,13 @@ impl TransientStatus {
 
     /// Ends the case without a pass or a failure, because the step did not run during the status.
     pub fn missed_status_stop(&self, step: &CallStep) -> Stop {
-        // The prefix of the reason tells a status that ended too soon (`STATUS_MISSED`) from one never seen (`NOT_SHOWN`).
         Stop::StatusMissed(match (&step.else_unspecified, self.was_reported) {
-            (_, true) => format!(
-                "{STATUS_MISSED}{} did not outlast {}",
-                self.status, step.call
-            ),
-            (Some(reason), false) => format!("{NOT_SHOWN}{reason}"),
-            (None, false) => format!("{NOT_SHOWN}the status was never {}", self.status),
+            (_, true) => ReasonKind::TransientStatusMissed
+                .because(format!("{} did not outlast {}", self.status, step.call)),
+            (Some(reason), false) => ReasonKind::StateNotReached.because(reason),
+            (None, false) => {
+                ReasonKind::StateNotReached.because(format!("the status was never {}", self.status))
+            }
         })
     }
 }

@@ -21,7 +21,7 @@ use crate::run::steps::step::run_steps;
 use crate::run::steps::suspend;
 use crate::run::steps::teardown::clean_up;
 use crate::run::{CreatedResources, Options, TargetLost};
-use crate::verdict::reason::Prerequisite;
+use crate::verdict::reason::{Prerequisite, Reason};
 use crate::verdict::{CaseResult, Verdict};
 
 /// Runs a case. `number` makes its resource names unique within the run.
@@ -59,14 +59,14 @@ pub async fn run_attempt(
     };
     let store = options.keeper.as_deref();
     if let Some(why) = unmet_requirement(env.target, program, options) {
-        let run = CaseResult::new(&program.id, Verdict::Unsupported, Some(why));
+        let run = CaseResult::ended(&program.id, Verdict::Unsupported, why);
         // The store remembers a write error, and reports it at the end of the run.
         drop(store.map(|store| store.record_verdict(&run, &CreatedResources::default())));
         return Ok((run, None));
     }
     let mut session = Session::new(env, number, plan);
     let watch = Watch::begin(env);
-    let process_ended = || Err(Stop::Indeterminate(PROCESS_ENDED.to_owned()));
+    let process_ended = || Err(Stop::Indeterminate(PROCESS_ENDED.into()));
     let outcome = match store.and_then(|store| Some((store, store.waiting(&program.id)?))) {
         None => (watch
             .over(Box::pin(prepare_and_run_steps(&mut session)))
@@ -214,7 +214,7 @@ async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
 }
 
 /// The reason why the target cannot run the case, if that is known without a request.
-fn unmet_requirement(target: &dyn Target, program: &Program, options: &Options) -> Option<String> {
+fn unmet_requirement(target: &dyn Target, program: &Program, options: &Options) -> Option<Reason> {
     let description = target.describe();
     if let Some(need) = program
         .needs

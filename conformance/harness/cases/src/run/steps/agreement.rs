@@ -125,6 +125,6 @@ async fn compare_with_scan(
 fn keys_are_unknown() -> Stop {
     Stop::Indeterminate(
         "`$itself` needs a restored or imported table, and an index, that this run has defined"
-            .to_owned(),
+            .into(),
     )
 }

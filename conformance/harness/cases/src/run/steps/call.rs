@@ -26,7 +26,6 @@ use crate::run::observe::transient::{
     TransientStatus, ignoring_backup_progress, run_control_attempt, verify_status_held,
 };
 use crate::stored::recording::Added;
-use crate::verdict::reason::NOT_SHOWN;
 
 /// The default time limit of a polling step (`within_s`), in seconds.
 pub const CALL_WITHIN_S: f64 = 60.0;
@@ -169,7 +168,7 @@ async fn call_once(
         if lacks_only_capacity(&answer, &differences) {
             let why =
                 "the service has ended a page early, so the capacity of a full one is unknown";
-            return Err(Stop::StateNotReached(format!("{NOT_SHOWN}{why}")));
+            return Err(Stop::state_not_reached(why));
         }
         stop_after_early_expiry(session, request, &answer).await?;
         // The mismatch may only mean that the short-lived status ended before the request arrived, so check that. A
@@ -202,8 +201,8 @@ fn unmet_expectation(
     differences: Vec<Finding>,
 ) -> Stop {
     let stop = match (&step.else_unspecified, &step.not_promised) {
-        (Some(reason), _) => Stop::StateNotReached(format!("{NOT_SHOWN}{reason}")),
-        (None, Some(reason)) => Stop::NotPromised(reason.clone()),
+        (Some(reason), _) => Stop::state_not_reached(reason),
+        (None, Some(reason)) => Stop::NotPromised(reason.clone().into()),
         (None, None) => return session.fail(differences),
     };
     session.observe(answer);

@@ -26,7 +26,7 @@ use crate::run::observe::control::end_states;
 use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
 use crate::stored::recording::Added;
-use crate::verdict::reason::{CUT_SHORT, TIMER_NOT_AWAITED};
+use crate::verdict::reason::ReasonKind;
 
 /// One of the [`WINDOW_WAITS_S`] ends only when the recovery window has passed its start by so much. That is what the shortest of
 /// them leaves after DynamoDB's lag, less a second for rounding.
@@ -213,17 +213,15 @@ pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64,
             && wait.pause(session.env.target).await.is_ok();
         if !journal.flag("awaits_expiry", goes_on) {
             if skips_timer {
-                return Err(Stop::StatusMissed(format!(
-                    "{TIMER_NOT_AWAITED}expired items are still there; --profile quick waits a minute for their deletion"
-                )));
+                let why = "expired items are still there; --profile quick waits a minute for their deletion";
+                return Err(Stop::StatusMissed(ReasonKind::TimerNotAwaited.because(why)));
             }
             if journal.flag(
                 "lacks_time_for_expiry",
                 session.resources.timed.lacks_time_for_expiry(session.env),
             ) {
-                return Err(Stop::Indeterminate(format!(
-                    "{CUT_SHORT}: expired items are still there, and a real timer may need a minute; raise --max-wait"
-                )));
+                let why = ": expired items are still there, and a real timer may need a minute; raise --max-wait";
+                return Err(Stop::Indeterminate(ReasonKind::RunTimeLimit.because(why)));
             }
             session.env.shared().expiry.time_out.get_or_init(|| ());
             return Ok(AFTER_EXPIRY_S);

@@ -65,7 +65,7 @@ pub async fn stop_after_early_expiry(
     match expiry_s {
         Some(expiry_s) if session.env.service_clock_s().await? + TOLERANCE_S >= expiry_s => {
             let why = "the SYSTEM backup has expired after its table's recovery period, which SYSTEM-BACKUP-005 allows";
-            Err(Stop::NotPromised(why.to_owned()))
+            Err(Stop::NotPromised(why.into()))
         }
         _ => Ok(()),
     }

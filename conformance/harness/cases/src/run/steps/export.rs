@@ -29,7 +29,6 @@ use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::story::S3File;
 use crate::transcript::Items;
-use crate::verdict::reason::NOT_SHOWN;
 
 /// The default time limit for the export to complete (`within_s`), in seconds.
 pub const EXPORT_WITHIN_S: f64 = 1800.0;
@@ -224,9 +223,9 @@ async fn add_encryption(session: &Session<'_>, document: &mut Value) -> Result<(
             || put.await.is_err()
             || s3.encryption(bucket, "probe").await != Ok(Some(KMS.to_owned()))
         {
-            return Err(Stop::StateNotReached(format!(
-                "{NOT_SHOWN}this S3 does not report the encryption that a client asks for"
-            )));
+            return Err(Stop::state_not_reached(
+                "this S3 does not report the encryption that a client asks for",
+            ));
         }
     }
     document.set("encryption", json!(kinds));

@@ -25,14 +25,18 @@ use crate::run::observe::assembled::Assembled;
 use crate::run::observe::session::Session;
 use crate::run::steps::generated::invalid_case;
 use crate::story::S3File;
-use crate::verdict::reason::NOT_SHOWN;
-use crate::verdict::reason::{NO_BUCKET, NO_S3};
+use crate::verdict::reason::ReasonKind;
 
 /// Converts an S3 error to the reason for ending the case. Only a missing bucket or object is a failure.
 pub fn s3_error(session: &Session<'_>, error: S3Error) -> Stop {
     match error {
-        S3Error::NoS3(endpoint) => Stop::Unsupported(format!("{NO_S3}{endpoint}: --s3-endpoint")),
-        S3Error::Unreachable(error) => session.give_up(error),
+        S3Error::NoS3(endpoint) => {
+            Stop::Unsupported(ReasonKind::NoS3.because(format!("{endpoint}: --s3-endpoint")))
+        }
+        S3Error::Unreachable(error) => {
+            let kind = ReasonKind::of_unreachable(&error);
+            Stop::Indeterminate(kind.because(format!("{}: {error}", session.at)))
+        }
         S3Error::Missing(resource) => {
             session.fail_with(&format!("the {resource}"), "nothing of that name")
         }
@@ -56,7 +60,7 @@ pub async fn prepare_buckets(session: &mut Session<'_>) -> Result<(), Stop> {
         }
         created.map_err(|error| match error {
             S3Error::Refused(message) | S3Error::Missing(message) => {
-                Stop::Unsupported(format!("{NO_BUCKET}{message}"))
+                Stop::Unsupported(ReasonKind::NoBucket.because(message))
             }
             other => s3_error(session, other),
         })?;
@@ -97,7 +101,7 @@ pub async fn run_put(session: &mut Session<'_>, step: &PutStep) -> Result<(), St
         return match session.env.buckets()?.put_policy(&bucket, bytes).await {
             Err(error @ S3Error::Unreachable(_)) => Err(s3_error(session, error)),
             put => put.map_err(|error| {
-                Stop::StateNotReached(format!("{NOT_SHOWN}S3 takes no bucket policy: {error}"))
+                Stop::state_not_reached(format!("S3 takes no bucket policy: {error}"))
             }),
         };
     }

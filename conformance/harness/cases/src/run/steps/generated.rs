@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::case::generated;
 use crate::journal::Stop;
 use crate::run::observe::session::Session;
-use crate::verdict::reason::FAULTY_CASE;
+use crate::verdict::reason::ReasonKind;
 
 /// Substitutes the `${name}` variables in a part of a step, and deserialises it.
 pub async fn resolve<T: DeserializeOwned>(
@@ -30,5 +30,5 @@ pub fn dataset_of(session: &Session<'_>, value: &Value) -> Result<Dataset, Stop>
 
 /// A mistake in the case file says nothing about the target.
 pub fn invalid_case(session: &Session<'_>, why: &str) -> Stop {
-    Stop::Indeterminate(format!("{FAULTY_CASE}{}: {why}", session.at))
+    Stop::Indeterminate(ReasonKind::FaultyCase.because(format!("{}: {why}", session.at)))
 }

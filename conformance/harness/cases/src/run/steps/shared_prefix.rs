@@ -155,10 +155,9 @@ pub(super) fn unlisted_data_files(
         session.attempt.plan.separates_exports = true;
         if session.resources.exports.unseparated(destination).len() > 1 {
             session.attempt.has_mixed_exports = true;
-            return Err(Stop::Indeterminate(format!(
-                "{}: manifest-files.json is missing, so the files of the exports under this prefix cannot be told apart",
-                session.at
-            )));
+            return Err(session.give_up(
+                "manifest-files.json is missing, so the files of the exports under this prefix cannot be told apart",
+            ));
         }
     }
     Ok(files)

@@ -51,7 +51,7 @@ pub fn save_before_sending(env: Env<'_>, prefix: &str, request: &Request) -> Res
     };
     store
         .record_request(&env.program.id, prefix, request)
-        .map_err(Stop::Indeterminate)
+        .map_err(|why| Stop::Indeterminate(why.into()))
 }
 
 /// Saves a failure to the state file at once, so that it counts even if this run of the case never ends.
@@ -89,7 +89,7 @@ pub async fn resume(
     let saved = session.bindings.take(SAVED_MISMATCHES);
     let earlier = saved.as_ref().map(Mismatches::read).transpose();
     let earlier = earlier.map_err(|error| {
-        Stop::Indeterminate(format!("the saved mismatches cannot be read: {error}"))
+        Stop::Indeterminate(format!("the saved mismatches cannot be read: {error}").into())
     })?;
     session.note(Fact::Resumed {
         mismatches: earlier.unwrap_or_default(),
@@ -147,7 +147,7 @@ pub async fn suspend(
             &created,
             waiting,
         )
-        .map_err(Stop::Indeterminate)?;
+        .map_err(|why| Stop::Indeterminate(why.into()))?;
     Ok(run)
 }
 
@@ -177,9 +177,9 @@ async fn existing_tables(
     for (caller, table) in created.tables() {
         let state = table_state(target, caller, table).await;
         let state = state.map_err(|why| {
-            Stop::Indeterminate(format!(
-                "cannot suspend the case: DescribeTable of {table}: {why}"
-            ))
+            Stop::Indeterminate(
+                format!("cannot suspend the case: DescribeTable of {table}: {why}").into(),
+            )
         })?;
         if let TableState::Exists { arn: Some(arn) } = state {
             tables.push(ExistingTable {

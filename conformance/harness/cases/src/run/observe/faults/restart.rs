@@ -50,7 +50,7 @@ async fn check_restart(
 pub async fn stop_and_start(env: Env<'_>, shutdown: Shutdown) -> Result<(), Stop> {
     let restart = env.service.stop_and_start(shutdown);
     let restart = restart.ok_or_else(|| Stop::Unsupported(Prerequisite::Restarts.reason()))?;
-    restart.await.map_err(Stop::Indeterminate)
+    restart.await.map_err(|why| Stop::Indeterminate(why.into()))
 }
 
 /// The tables of the case that are ACTIVE.

@@ -23,7 +23,7 @@ use crate::journal::Stop;
 use crate::json::{Json, body_of};
 use crate::run::Answer;
 use crate::run::observe::session::Session;
-use crate::verdict::reason::STATUS_MISSED;
+use crate::verdict::reason::ReasonKind;
 
 /// The operations whose rates are judged.
 const LIMITED: [&str; 6] = [
@@ -275,11 +275,12 @@ impl Load<'_, '_> {
         match env.journal.input("is_throttled", burst.is_throttled) {
             Some(true) => Ok(()),
             Some(false) => Err(Stop::NotPromised(
-                "a service need not enforce the limits".to_owned(),
+                "a service need not enforce the limits".into(),
             )),
-            None => Err(Stop::StatusMissed(format!(
-                "{STATUS_MISSED}the calls came no faster than the limit allows"
-            ))),
+            None => Err(Stop::StatusMissed(
+                ReasonKind::TransientStatusMissed
+                    .because("the calls came no faster than the limit allows"),
+            )),
         }
     }
 
