@@ -193,7 +193,7 @@ fn case_report(
         true => Some(NEW_CASE),
         false => rules.reason(&run.id),
     };
-    let compared = rules.compare_failure(run, criteria.tier);
+    let compared = rules.compare_failure(run, criteria.tier_for(run));
     let mut changes = compared.map(|(_, changes)| changes).unwrap_or_default();
     let mut run = run.clone();
     if let Some((file, failure)) = rules.expectations.as_ref().zip(run.failure.as_mut()) {

@@ -120,6 +120,13 @@ impl CaseEvidence {
         Some((knowledge::clause(id)?.strength, id))
     }
 
+    /// Whether a failure shows that a table or a backup is gone, although it has no wrong items.
+    pub fn is_lost_resource(&self, failure: &Findings) -> bool {
+        let findings = failure.counted();
+        let has_wrong_data = findings.iter().any(|it| it.tier() == Some(Tier::Data));
+        !has_wrong_data && rule_of_loss(&findings, &self.case_clause).is_some()
+    }
+
     /// How much a failure of the case counts against the service.
     pub fn weight(&self, failure: Option<&Findings>) -> Weight {
         let findings = failure.map(Findings::counted).unwrap_or_default();

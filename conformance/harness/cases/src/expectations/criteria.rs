@@ -73,9 +73,22 @@ impl Criteria {
         run.failure.iter().any(|it| known.misses_loss_of(it))
     }
 
+    /// The least severe tier that counts in a result. A lost table or backup shows as an error or in a listing, so the behaviour
+    /// of its case counts even where only data does.
+    pub fn tier_for(&self, run: &CaseResult) -> Tier {
+        let evidence = self.case_evidence.get(&run.id);
+        match evidence.zip(run.failure.as_ref()) {
+            Some((evidence, failure)) if evidence.is_lost_resource(failure) => {
+                self.tier.max(Tier::Behaviour)
+            }
+            _ => self.tier,
+        }
+    }
+
     /// The result to report: the verdict is recomputed without the differences that are less severe than `tier`.
     pub fn restricted_to_tiers(&self, run: &CaseResult) -> CaseResult {
-        let is_counted = |it: &Finding| it.tier() <= Some(self.tier);
+        let tier = self.tier_for(run);
+        let is_counted = |it: &Finding| it.tier() <= Some(tier);
         let failure = run.failure.as_ref();
         match failure.map(|it| counting_only(it, is_counted)) {
             None | Some((Verdict::Fail, _)) => run.clone(),
@@ -115,7 +128,7 @@ impl Criteria {
     /// A step down to another verdict is unexpected, and a known failure with a further difference is inconclusive.
     fn beside_outdated_entry(&self, run: &CaseResult, standing: Standing) -> Standing {
         let is_new = |it: &Change| matches!(it, Change::New { .. });
-        match (standing, self.rules.compare_failure(run, self.tier)) {
+        match (standing, self.rules.compare_failure(run, self.tier_for(run))) {
             (Standing::Unexpected, Some((_, changes))) => match changes.iter().any(is_new) {
                 true => Standing::Unsettled,
                 false => Standing::Expected,
@@ -149,7 +162,7 @@ impl Criteria {
             .map_or(Weight::Firm, |it| it.weight(run.failure.as_ref()));
         if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {
             let counted = self.restricted_to_tiers(run);
-            return self.rules.standing_up_to_tier(self.tier, &counted, weight);
+            return self.rules.standing_up_to_tier(self.tier_for(run), &counted, weight);
         }
         let is_in_scope = |tier: Option<Tier>| tier.is_some_and(|tier| tier <= self.tier);
         let known = self.rules.known_differences(&run.id);
@@ -159,7 +172,7 @@ impl Criteria {
             Verdict::Pass if are_all_known_differences_ignored && self.tier < Tier::Wording => {
                 Standing::Expected
             }
-            _ => self.rules.standing_up_to_tier(self.tier, run, weight),
+            _ => self.rules.standing_up_to_tier(self.tier_for(run), run, weight),
         }
     }
 }

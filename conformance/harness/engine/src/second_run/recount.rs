@@ -37,7 +37,7 @@ fn deviation(criteria: &Criteria, run: &CaseResult) -> Option<Deviation> {
         .filter(|it| it.tier == Some(Tier::Data))
         .count();
     let mut deviation = Deviation::default();
-    let Some((_, changes)) = criteria.rules.compare_failure(run, criteria.tier) else {
+    let Some((_, changes)) = criteria.rules.compare_failure(run, criteria.tier_for(run)) else {
         deviation.gone_count = data_count;
         return (run.verdict == Verdict::Pass && data_count > 0).then_some(deviation);
     };

@@ -305,8 +305,11 @@ async fn a_lost_backup_or_table_fails_a_case_on_a_single_source() {
         (no_backup, "survival/restored-table-is-new"),
         (no_table, "consistency/two-instants-are-monotone"),
     ] {
-        let report = default_report(&run(&[defect], id).await);
-        assert_eq!((report.exit_status(), report.figures.fail), (1, 1), "{id}");
+        let runs = run(&[defect], id).await;
+        for tier in [Tier::Wording, Tier::Data] {
+            let report = report(&runs, None, tier);
+            assert_eq!((report.exit_status(), report.figures.fail), (1, 1), "{id}");
+        }
     }
 }
 
