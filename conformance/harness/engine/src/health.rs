@@ -198,7 +198,8 @@ impl Health {
         // A case after which the target was not probed, such as one that passed, is a suspect only until the next one ends.
         suspects.ended = [program.id.clone()].into();
         match self.broken.get().cloned() {
-            reason @ Some(_) if is_only_suspect && run.verdict == Verdict::Fail => {
+            Some(why) if is_only_suspect && run.verdict == Verdict::Fail => {
+                let reason = Some(why.into());
                 CaseResult { reason, ..run }
             }
             // No broken service explains the wrong items that it has returned before.

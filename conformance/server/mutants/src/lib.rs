@@ -13,6 +13,7 @@
 //!
 //! `conformance/tests/mutants/sources.md` says which other sources of programs catch them too.
 #![allow(
+    clippy::panic,
     clippy::indexing_slicing,
     clippy::unwrap_used,
     reason = "mutants edit JSON, and only tests and the simulation run them, which both report a panic"

@@ -131,10 +131,8 @@ fn shown_in<'c>(
 ) -> Vec<(&'c Case, Shows)> {
     let shown = cases.iter().filter_map(|(case, own, ending)| {
         if *own != Some(column) && !shares(case, column) {
-            return Some((
-                *case,
-                against_path(corpus, case, column?, ending.as_ref()?)?,
-            ));
+            let shows = against_path(corpus, case, column?, ending.as_ref()?);
+            return shows.map(|shows| (*case, shows));
         }
         let shows = match ending.as_ref().map(|it| of_path(corpus, case, column, it)) {
             // A case with a shared table may end at any of its paths. The cases that it replaces then say what is left open.
@@ -245,7 +243,7 @@ impl Row {
             let unjudged = findings.iter().find(|it| it.blamed == Blamed::Unjudged);
             let ending = case.failure.as_ref().and_then(Findings::ending);
             let why = (unjudged.map(|it| words::cause(it)))
-                .or(ending.map(|(_, why)| words::plain_names(why)))
+                .or(ending.map(|(_, why)| words::plain_names(&why)))
                 .or_else(|| most_important(&findings).map(words::cause))
                 .or_else(|| case.why())?;
             Some(format!(
@@ -268,11 +266,7 @@ impl Row {
         self.cells.iter().filter(is_shown).collect()
     }
 
-    fn new<'a>(
-        title: String,
-        corpus: &Corpus,
-        ending: impl Fn(&Case) -> Option<CaseEnding>,
-    ) -> Self {
+    fn new(title: String, corpus: &Corpus, ending: impl Fn(&Case) -> Option<CaseEnding>) -> Self {
         let cases = corpus.cases.iter().filter(|it| compares_items(it));
         let cases = Vec::from_iter(cases.map(|case| (case, column_of(case), ending(case))));
         let mut live = Vec::new();

@@ -30,7 +30,7 @@ use serde::Serialize;
 use super::causes::most_important;
 use super::{CaseReport, Outcome, Report};
 use crate::check::{Promise, Sampled};
-use breach::Reason;
+use breach::Breach;
 pub(crate) use formats::junit_tests;
 pub use formats::{MARKS, markdown, section, text};
 
@@ -100,7 +100,7 @@ impl Row {
 /// What one case shows of its promise. Of several, the first variant here decides.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum PromiseSign {
-    Broken(Reason),
+    Broken(Breach),
     NotOffered(String),
     Stopped(String),
     LeftOut(String),

@@ -158,7 +158,7 @@ impl<'a> Search<'a> {
         if settings.is_billed {
             for (feature, why) in BILLED {
                 features.support.insert(feature, Support::Missing);
-                features.reasons.insert(feature, why);
+                features.reasons.insert(feature, why.to_owned());
             }
         }
         let batch = Feature::on_real_clock()

@@ -128,7 +128,10 @@ impl Criteria {
     /// A step down to another verdict is unexpected, and a known failure with a further difference is inconclusive.
     fn beside_outdated_entry(&self, run: &CaseResult, standing: Standing) -> Standing {
         let is_new = |it: &Change| matches!(it, Change::New { .. });
-        match (standing, self.rules.compare_failure(run, self.tier_for(run))) {
+        match (
+            standing,
+            self.rules.compare_failure(run, self.tier_for(run)),
+        ) {
             (Standing::Unexpected, Some((_, changes))) => match changes.iter().any(is_new) {
                 true => Standing::Unsettled,
                 false => Standing::Expected,
@@ -162,7 +165,9 @@ impl Criteria {
             .map_or(Weight::Firm, |it| it.weight(run.failure.as_ref()));
         if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {
             let counted = self.restricted_to_tiers(run);
-            return self.rules.standing_up_to_tier(self.tier_for(run), &counted, weight);
+            return self
+                .rules
+                .standing_up_to_tier(self.tier_for(run), &counted, weight);
         }
         let is_in_scope = |tier: Option<Tier>| tier.is_some_and(|tier| tier <= self.tier);
         let known = self.rules.known_differences(&run.id);
@@ -172,7 +177,9 @@ impl Criteria {
             Verdict::Pass if are_all_known_differences_ignored && self.tier < Tier::Wording => {
                 Standing::Expected
             }
-            _ => self.rules.standing_up_to_tier(self.tier_for(run), run, weight),
+            _ => self
+                .rules
+                .standing_up_to_tier(self.tier_for(run), run, weight),
         }
     }
 }

@@ -84,6 +84,7 @@ async fn each_run_is_green_with_the_file_of_each_other() {
     let summary = |run: &CaseResult| {
         run.reason
             .clone()
+            .map(|it| it.text)
             .or(run.failure.as_ref().map(lookback_cases::words::summary))
     };
     let mut red = std::collections::BTreeMap::new();

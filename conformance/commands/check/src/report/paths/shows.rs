@@ -7,7 +7,6 @@ use lookback_cases::expectations::KnownDifferences;
 use lookback_cases::expectations::known::Entry;
 use lookback_cases::finding::{Blamed, Kind, RecoveryPath, StepId, StepKind, Tier, Verdict};
 use lookback_cases::run::CaseResult;
-use lookback_cases::run::CaseResult;
 use lookback_cases::verdict::reason::ReasonKind;
 
 /// What one case shows about the data of the live table, or of its recovery path.
@@ -237,7 +236,7 @@ mod tests {
             Wanted::words("a response"),
             Got::NoResponse { has_crashed: true },
         );
-        let findings = Findings(vec![crash]).in_step(&step);
+        let findings = lookback_cases::finding::Findings(vec![crash]).in_step(&step);
         let mut run = CaseResult::new("", Verdict::Fail, None);
         run.failure = Some(findings);
         let ending = CaseEnding::of_run(&run);

@@ -137,14 +137,14 @@ fn meaning<'c>(case: &'c Case, finding: &Finding) -> Option<&'c str> {
 
 /// How a finding breaks a promise.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Reason {
+pub struct Breach {
     pub words: String,
     /// Whether they say no more than how many items are wrong.
     pub is_count: bool,
 }
 
 /// How a finding breaks the promise that its case is `sampled` for.
-pub fn reason(promise: &Promise, sampled: &Sampled, case: &Case, finding: &Finding) -> Reason {
+pub fn reason(promise: &Promise, sampled: &Sampled, case: &Case, finding: &Finding) -> Breach {
     let operation = finding.operation();
     let copy = match promise.path {
         Some(RecoveryPath::Export) => "the export",
@@ -176,7 +176,7 @@ pub fn reason(promise: &Promise, sampled: &Sampled, case: &Case, finding: &Findi
         }
         _ => lookback_cases::story::title(finding),
     };
-    Reason { words, is_count }
+    Breach { words, is_count }
 }
 
 fn throttle(finding: &Finding) -> String {

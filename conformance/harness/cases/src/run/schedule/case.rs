@@ -34,7 +34,7 @@ pub async fn judge_case(
     number: usize,
     options: &Options,
 ) -> Result<CaseResult, TargetLost> {
-    judge_program(target, &case.program(), number, options).await
+    judge_program(target, case.program(), number, options).await
 }
 
 pub async fn judge_program(

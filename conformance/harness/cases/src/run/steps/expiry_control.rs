@@ -69,7 +69,7 @@ async fn expires_elsewhere(session: &Session<'_>) -> bool {
     let (journal, control) = (JournalWriter::default(), control.program());
     let run = Box::pin(run_alone(
         session.env.service,
-        &control,
+        control,
         0,
         &options,
         &journal,

@@ -116,6 +116,7 @@ async fn false_failures_and_leftovers(
     if is_wrongly_skipped || matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate) {
         problems.extend(
             run.reason
+                .map(|it| it.text)
                 .or(run.failure.map(|failure| crate::words::summary(&failure))),
         );
     }

@@ -45,7 +45,8 @@ impl Draw {
                 self.leave_system_backup(table);
             }
             Obstacle::ExpiredBackup => {
-                if self.leave_system_backup(table) {
+                let has_backup = self.leave_system_backup(table);
+                if has_backup {
                     self.wait_between_instants(RETENTION_S + 2 * DAY_S);
                 }
             }
