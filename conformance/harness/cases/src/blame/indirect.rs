@@ -65,37 +65,44 @@ fn item<'t>(transcript: &'t Transcript, state: State, key: &Value) -> Option<Opt
 /// Whether a key held what its last write had asked for, in every state that an export may be of.
 fn is_right(transcript: &Transcript, source: &Source, key: &Value) -> bool {
     let mut states = source.states.iter().chain(&source.since);
-    !source.states.is_empty()
-        && states.all(|state| {
-            match (
-                transcript.effect(*state, key),
-                item(transcript, *state, key),
-            ) {
-                (KeyEffect::Item(written), Some(shown)) => are_equal(Some(written), shown),
-                (effect, shown) => *effect == KeyEffect::Absent && shown == Some(None),
-            }
-        })
+    let is_right_in = |state: &State| match (
+        transcript.effect(*state, key),
+        item(transcript, *state, key),
+    ) {
+        (KeyEffect::Item(written), Some(shown)) => are_equal(Some(written), shown),
+        (KeyEffect::Absent, Some(None)) => true,
+        _ => false,
+    };
+    !source.states.is_empty() && states.all(is_right_in)
 }
 
 /// Leaves the items or records that do not match a pattern unjudged, unless the live table was right.
 pub fn of_pattern(transcript: Option<&Transcript>, arn: &str, findings: &mut Findings) {
-    let source = transcript.and_then(|it| Some((it, it.source_of_export(arn)?)));
-    let is_right = source.is_some_and(|(transcript, source)| {
-        let mut states = source.states.iter().chain(&source.since).peekable();
-        states.peek().is_some()
-            && states.all(|state| {
-                let control = transcript.control(*state).ok().flatten();
-                control.is_some_and(|control| {
-                    let written = transcript.keys(*state, &Vec::new).into_values();
-                    (written.chain(control.keys())).all(|key| is_right(transcript, source, &key))
-                })
-            })
-    });
-    for finding in findings.0.iter_mut().filter(|_| !is_right) {
+    if transcript.is_some_and(|it| has_right_source(it, arn)) {
+        return;
+    }
+    for finding in &mut findings.0 {
         if finding.shows_wrong_items() && finding.pointer() != Some("") {
             finding.blamed = Blamed::Unjudged;
         }
     }
+}
+
+/// Whether the table of an export is known to have been right in every key.
+fn has_right_source(transcript: &Transcript, arn: &str) -> bool {
+    let Some(source) = transcript.source_of_export(arn) else {
+        return false;
+    };
+    let mut states = source.states.iter().chain(&source.since).peekable();
+    let is_right_in = |state: &State| {
+        let Ok(Some(control)) = transcript.control(*state) else {
+            return false;
+        };
+        let written = transcript.keys(*state, &Vec::new).into_values();
+        let mut keys = written.chain(control.keys());
+        keys.all(|key| is_right(transcript, source, &key))
+    };
+    states.peek().is_some() && states.all(is_right_in)
 }
 
 /// Corrects the `blames` of an export whose expected items come from earlier reads. If it agrees with a right live table, the
@@ -107,7 +114,8 @@ pub fn beside_earlier_reads(
     compared: &ComparedItems,
     blames: &mut [Blamed],
 ) -> Option<Insight> {
-    let (source, mut insight) = (transcript.source_of_export(arn)?, None);
+    let source = transcript.source_of_export(arn)?;
+    let mut insight = None;
     let wrongs = compared.wrongs.iter().zip(blames);
     for (wrong, blamed) in wrongs.filter(|(it, _)| it.found != FoundItem::Failure) {
         let is_known = is_right(transcript, source, &wrong.key);

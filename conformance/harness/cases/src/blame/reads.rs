@@ -1,4 +1,6 @@
-//! Blames a read of a copy that is no plain Scan, by what the same read returns from a live table, its *stand-in*.
+//! Finds whose fault it is that a Query, a lookup or an index of a restored or imported table returns wrong items.
+//!
+//! The same read is repeated on a live table, its *stand-in*. What is wrong there too is not the fault of the restore or import.
 
 use std::collections::BTreeMap;
 
@@ -70,14 +72,15 @@ impl<'a> Repeated<'a> {
     /// The next stand-in that can decide something.
     pub fn next_stand_in(&mut self) -> Option<StandIn> {
         let all = [StandIn::Source, StandIn::Twin, StandIn::Refilled];
-        let (position, next) =
-            (all.into_iter().enumerate().skip(self.tried_count)).find(|(_, next)| {
-                let mut open = self.wrongs().filter(|it| !self.is_explained(*it));
-                let is_last_resort = *next == StandIn::Refilled && self.shown.is_empty();
-                open.any(|(_, wrong)| is_last_resort || self.can_explain(*next, wrong))
-            })?;
-        self.tried_count = position + 1;
-        Some(next)
+        for next in all.into_iter().skip(self.tried_count) {
+            self.tried_count += 1;
+            let is_last_resort = next == StandIn::Refilled && self.shown.is_empty();
+            let mut open = self.wrongs().filter(|it| !self.is_explained(*it));
+            if open.any(|(_, wrong)| is_last_resort || self.can_explain(next, wrong)) {
+                return Some(next);
+            }
+        }
+        None
     }
 
     /// Notes what was wrong in a stand-in.
@@ -102,19 +105,22 @@ impl<'a> Repeated<'a> {
             let Some((transcript, state)) = transcript.zip(self.state) else {
                 return Blamed::Unjudged;
             };
-            let (live, showing) = (
-                || of_live_table(transcript, state, &wrong.key),
-                Vec::from_iter(self.showing(position)),
-            );
-            match transcript.source_of(state) {
-                None if live() == Blamed::LiveTable => Blamed::Step,
-                None => live(),
-                _ if self.is_explained((position, wrong)) => live(),
-                _ if showing.contains(&StandIn::Source) || showing.len() == self.shown.len() => {
-                    Blamed::Unjudged
-                }
-                _ => Blamed::Step,
+            let live = || of_live_table(transcript, state, &wrong.key);
+            if transcript.source_of(state).is_none() {
+                return match live() {
+                    Blamed::LiveTable => Blamed::Step,
+                    blamed => blamed,
+                };
             }
+            if self.is_explained((position, wrong)) {
+                return live();
+            }
+            let showing = Vec::from_iter(self.showing(position));
+            let is_shown_by_all = showing.len() == self.shown.len();
+            if is_shown_by_all || showing.contains(&StandIn::Source) {
+                return Blamed::Unjudged;
+            }
+            Blamed::Step
         });
         let each = self.found.iter();
         each.map(|it| blames.by_ref().take(it.wrongs.len()).collect())

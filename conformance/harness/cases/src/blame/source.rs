@@ -114,40 +114,33 @@ pub fn changer(transcript: &Transcript, state: State, key: &Value) -> Result<Opt
 pub fn changes(transcript: &Transcript) -> Vec<Findings> {
     let tables = transcript.tables();
     let handovers = tables.flat_map(|(state, _)| handovers(transcript, state));
-    let changes = handovers.map(|handover| {
-        let keys = handover.controls.iter().flat_map(|it| it.keys());
-        let keys = BTreeMap::from_iter(keys.map(|it| (canonical_item(&it), it)));
-        let wrongs = keys.into_values().filter_map(|key| {
-            let items = handover.change(transcript, &key)?;
-            let [before, after] = items.map(|it| AnswerItem::deserialize(it?).ok());
-            let label = || format!("the item {}", format_brief(&key));
-            let (mismatch, (wanted, got)) = mismatch(before.as_deref(), after.as_deref(), label)?;
-            let wrong = Wrong::of_read(mismatch, Wanted::Words(wanted), got);
-            Some(Wrong { key, ..wrong })
-        });
-        let (place, count) = (
-            Place::Read(Read::default()),
-            handover.controls[0].items().count(),
-        );
-        let compared = ComparedItems {
-            aspect: Aspect::Source,
-            ..ComparedItems::new(place, wrongs.collect(), count, 0)
-        };
-        let operation = handover.step.operation();
-        let step = StepId {
-            label: format!("items of the source after {operation}"),
-            kind: StepKind::Items { reads_index: false },
-            ..handover.step.clone()
-        };
-        let blames = vec![handover.blamed; compared.wrongs.len()];
-        let insight = Insight::ChangedSource(operation.to_owned());
-        Findings(super::findings(
-            step.clone(),
-            &compared,
-            &blames,
-            Some(insight),
-        ))
-        .in_step(&step)
-    });
+    let changes = handovers.map(|it| findings_of(transcript, &it));
     changes.filter(|it| !it.0.is_empty()).collect()
+}
+
+fn findings_of(transcript: &Transcript, handover: &Handover<'_>) -> Findings {
+    let keys = handover.controls.iter().flat_map(|it| it.keys());
+    let keys = BTreeMap::from_iter(keys.map(|it| (canonical_item(&it), it)));
+    let wrongs = keys.into_values().filter_map(|key| {
+        let items = handover.change(transcript, &key)?;
+        let [before, after] = items.map(|it| AnswerItem::deserialize(it?).ok());
+        let label = || format!("the item {}", format_brief(&key));
+        let (mismatch, (wanted, got)) = mismatch(before.as_deref(), after.as_deref(), label)?;
+        let wrong = Wrong::of_read(mismatch, Wanted::Words(wanted), got);
+        Some(Wrong { key, ..wrong })
+    });
+    let [before, ..] = handover.controls;
+    let place = Place::Read(Read::default());
+    let mut compared = ComparedItems::new(place, wrongs.collect(), before.items().count(), 0);
+    compared.aspect = Aspect::Source;
+    let operation = handover.step.operation();
+    let step = StepId {
+        label: format!("items of the source after {operation}"),
+        kind: StepKind::Items { reads_index: false },
+        ..handover.step.clone()
+    };
+    let blames = vec![handover.blamed; compared.wrongs.len()];
+    let insight = Insight::ChangedSource(operation.to_owned());
+    let findings = super::findings(step.clone(), &compared, &blames, Some(insight));
+    Findings(findings).in_step(&step)
 }

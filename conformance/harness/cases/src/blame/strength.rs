@@ -47,18 +47,16 @@ impl CaseEvidence {
         let applies = |path: &RecoveryPath| {
             !is_disputed || case.clauses.iter().any(|id| id == path.guarantee_clause())
         };
-        let strongest_cited = case
-            .clauses
-            .iter()
-            .filter_map(|id| Some((strength(id)?, id.clone())));
+        let with_strength = |id: &String| Some((strength(id)?, id.clone()));
+        let cited = Vec::from_iter(case.clauses.iter().filter_map(with_strength));
         let paths = RecoveryPath::ALL.into_iter().filter(applies);
         Self {
             case_strength,
             case_clause: case.clause().to_owned(),
             live_reads: strength(LIVE_READS_CLAUSE).filter(|_| !is_disputed),
             response: strength(RESPONSE_CLAUSE),
-            cited: strongest_cited.clone().collect(),
-            strongest_cited: strongest_cited.min().filter(|_| !is_disputed),
+            strongest_cited: cited.iter().min().filter(|_| !is_disputed).cloned(),
+            cited,
             guarantees: paths
                 .filter_map(|path| Some((path, strength(path.guarantee_clause())?)))
                 .collect(),
@@ -80,7 +78,7 @@ impl CaseEvidence {
         let guarantee = guarantee.map(|(path, strength)| (*strength, path.guarantee_clause()));
         let strongest_cited = self
             .strongest_cited
-            .as_ref()
+            .iter()
             .map(|(strength, id)| (*strength, id.as_str()));
         let mut clauses = guarantee.into_iter().chain(strongest_cited);
         clauses.find(|(strength, _)| self.case_strength.is_weak() && !strength.is_weak())
@@ -147,10 +145,8 @@ impl CaseEvidence {
             .min_by_key(|it| (it.tier(), it.recovery_path().is_none()))
             .filter(|_| !self.case_strength.is_weak())?;
         if first.tier() != Some(Tier::Data) {
-            return first
-                .clause
-                .as_deref()
-                .or_else(|| clause_of_preparing_write(case, first));
+            let named = first.clause.as_deref();
+            return named.or_else(|| clause_of_preparing_write(case, first));
         }
         if let Some(clause) = rule_of_files(first).filter(|_| case.kind().is_data_case()) {
             return Some(clause);
@@ -181,12 +177,15 @@ impl CaseEvidence {
     fn strength(&self, failure: Option<&Findings>) -> Strength {
         // The records of a case are evidence for its steps. A relation, which is of no one step, has only that of its own clause.
         let of_finding = |finding: &Finding| {
-            let clause = finding
-                .clause
-                .as_ref()
-                .filter(|_| finding.step.index.is_none());
-            let cited = self.cited.iter().find(|it| Some(&it.1) == clause);
-            cited.map_or(self.case_strength, |it| it.0.max(self.case_strength))
+            let is_relation = finding.step.index.is_none();
+            let cited = self
+                .cited
+                .iter()
+                .find(|(_, id)| Some(id) == finding.clause.as_ref());
+            match cited {
+                Some((strength, _)) if is_relation => self.case_strength.max(*strength),
+                _ => self.case_strength,
+            }
         };
         let findings = failure.map(Findings::counted).unwrap_or_default();
         let stronger = self.stronger_clause_for_failure(failure).map(|it| it.0);
@@ -201,6 +200,10 @@ fn clause_of_preparing_write(case: &Case, finding: &Finding) -> Option<&'static 
     if !(is_generated || (case.kind().is_data_case() && finding.is_wrong_rejection())) {
         return None;
     }
+    // Several clauses make a write invalid, and the difference does not say which.
+    if finding.wanted.is_error_of_malformed_request() {
+        return None;
+    }
     match finding.operation() {
         _ if matches!(finding.wanted, Wanted::FailedCondition(_)) => Some("ITEM-014"),
         "PutItem" => Some("ITEM-003"),
@@ -211,8 +214,6 @@ fn clause_of_preparing_write(case: &Case, finding: &Finding) -> Option<&'static 
         "ExecuteStatement" | "BatchExecuteStatement" | "ExecuteTransaction" => Some("ITEM-045"),
         _ => None,
     }
-    // Several clauses make a write invalid, and the difference does not say which.
-    .filter(|_| !finding.wanted.is_error_of_malformed_request())
 }
 
 #[cfg(test)]

@@ -1,4 +1,6 @@
-//! Follows a wrong item back from table to table, for as long as the one before had it wrong too.
+//! Finds whose fault a wrong item is, by following it back from table to table for as long as the one before had it wrong too.
+//!
+//! What a table had is known from its *control*: a reading of it before it was backed up or exported.
 
 use std::collections::BTreeMap;
 
@@ -116,43 +118,44 @@ struct Tracer<'t> {
 
 impl<'t> Tracer<'t> {
     /// Whose fault it is that a table shows a symptom in a state.
-    fn table(&mut self, state: State, it: ItemSymptom<'_>) -> Result<Blamed, Lack> {
+    fn table(&mut self, state: State, symptom: ItemSymptom<'_>) -> Result<Blamed, Lack> {
         let transcript = self.transcript;
-        if let Some(blamed) = source::changer(transcript, state, it.key)? {
+        if let Some(blamed) = source::changer(transcript, state, symptom.key)? {
             return Ok(blamed);
         }
         let Some(source) = transcript.source_of(state) else {
-            return Ok(of_live_table(transcript, state, it.key));
+            return Ok(of_live_table(transcript, state, symptom.key));
         };
         let own = Blamed::Path(source.path);
-        let blamed = match is_upload(source) || transcript.is_written(state, it.key) {
+        let blamed = match is_upload(source) || transcript.is_written(state, symptom.key) {
             true => own,
-            false => self.source(source, Some(state), it)?,
+            false => self.source(source, Some(state), symptom)?,
         };
-        if blamed == own
-            && let Some(blamed) = self.expiry(state, it)?
-        {
+        if blamed != own {
             return Ok(blamed);
         }
-        if blamed == own
-            && it.found.is_empty()
+        if let Some(blamed) = self.expiry(state, symptom)? {
+            return Ok(blamed);
+        }
+        if symptom.found.is_empty()
             && source::has_hit_live_table(transcript, transcript.deletions_in(state))
         {
             return Ok(Blamed::LiveTable);
         }
         // A write to one key may damage another.
-        if blamed != own || !(is_upload(source) || transcript.write_count(state) > 0) {
-            return Ok(blamed);
+        let needs_twin = is_upload(source) || transcript.write_count(state) > 0;
+        if !needs_twin {
+            return Ok(own);
         }
         let twin = transcript.twin(state, false)?;
-        Ok(match self.shows(twin, Some(state), it)? {
-            Some(true) => of_live_table(transcript, state, it.key),
+        Ok(match self.shows(twin, Some(state), symptom)? {
+            Some(true) => of_live_table(transcript, state, symptom.key),
             // The write to the copy may have met a fault.
-            Some(false) if transcript.has_faults && transcript.is_written(state, it.key) => {
+            Some(false) if transcript.has_faults && transcript.is_written(state, symptom.key) => {
                 Blamed::Unjudged
             }
             Some(false) => own,
-            None if transcript.is_misanswered(state, it.key) && !it.found.is_empty() => {
+            None if transcript.is_misanswered(state, symptom.key) && !symptom.found.is_empty() => {
                 Blamed::MisansweredWrite
             }
             None => Blamed::Unjudged,
@@ -160,7 +163,7 @@ impl<'t> Tracer<'t> {
     }
 
     /// Who is blamed if expiry explains why a copy that was never written to differs from its source.
-    fn expiry(&mut self, state: State, it: ItemSymptom<'_>) -> Result<Option<Blamed>, Lack> {
+    fn expiry(&mut self, state: State, symptom: ItemSymptom<'_>) -> Result<Option<Blamed>, Lack> {
         let transcript = self.transcript;
         let name = transcript
             .table(state)
@@ -169,25 +172,30 @@ impl<'t> Tracer<'t> {
             return Ok(None);
         };
         // Which item a Scan repeats may depend on the others, so the twin needs a reading of those that are left.
-        if it.is_repeated && !transcript.omits.bystanders && transcript.control(state)?.is_some() {
-            let is_shown = self.shows(transcript.twin(state, false)?, Some(state), it)?;
+        if symptom.is_repeated
+            && !transcript.omits.bystanders
+            && transcript.control(state)?.is_some()
+        {
+            let is_shown = self.shows(transcript.twin(state, false)?, Some(state), symptom)?;
             return Ok((is_shown == Some(true)).then_some(Blamed::LiveTable));
         }
         // An item that is gone after it had a wrong time to live is the fault of whoever gave it that.
-        let last_seen = state
-            .and_earlier()
-            .skip(1)
-            .find_map(|earlier| Some((earlier, transcript.control(earlier).ok()??.item(it.key)??)));
-        let Some((earlier, item)) = last_seen.filter(|(_, item)| {
-            it.found.is_empty()
-                && it.expected.is_some()
-                && item.get(name).is_some()
-                && differing_names(it.expected, item).any(|it| it == name)
-        }) else {
+        let is_missing = symptom.found.is_empty() && symptom.expected.is_some();
+        if !is_missing {
+            return Ok(None);
+        }
+        let item_in = |state| transcript.control(state).ok()??.item(symptom.key)?;
+        let mut earlier = state.and_earlier().skip(1);
+        let Some((last_seen, item)) = earlier.find_map(|it| Some((it, item_in(it)?))) else {
             return Ok(None);
         };
-        let cause = ItemSymptom::new(it.key, it.expected, as_list(Some(item)));
-        self.table(earlier, cause).map(Some)
+        let has_wrong_time = item.get(name).is_some()
+            && differing_names(symptom.expected, item).any(|it| it == name);
+        if !has_wrong_time {
+            return Ok(None);
+        }
+        let cause = ItemSymptom::new(symptom.key, symptom.expected, as_list(Some(item)));
+        self.table(last_seen, cause).map(Some)
     }
 
     /// Whose fault it is that a full export, or the table `copy`, has brought a symptom from its source.
@@ -195,22 +203,22 @@ impl<'t> Tracer<'t> {
         &mut self,
         source: &'t Source,
         copy: Option<State>,
-        it: ItemSymptom<'_>,
+        symptom: ItemSymptom<'_>,
     ) -> Result<Blamed, Lack> {
         if !self.transcript.is_ambiguous(source) {
-            return self.nearest_source(source, &source.states, copy, it);
+            return self.nearest_source(source, &source.states, copy, symptom);
         }
         // The case means a table whose writes agree with what it expects of this key. All of those have to lead to the same blame.
-        let is_wanted = it.expected.is_some() || it.found.is_empty();
-        let agrees = |state: &State| match self.transcript.effect(*state, it.key) {
+        let is_wanted = symptom.expected.is_some() || symptom.found.is_empty();
+        let agrees = |state: &State| match self.transcript.effect(*state, symptom.key) {
             KeyEffect::Absent => !is_wanted,
             KeyEffect::Item(_) | KeyEffect::SomeItem => is_wanted,
             KeyEffect::Misanswered | KeyEffect::Unknown => true,
         };
-        let is_open = it.key.is_null() || !source.states.iter().any(agrees);
+        let is_open = symptom.key.is_null() || !source.states.iter().any(agrees);
         let mut blames = Vec::new();
         for state in Vec::from_iter(source.states.iter().filter(|it| is_open || agrees(it))) {
-            blames.push(self.nearest_source(source, std::slice::from_ref(state), copy, it)?);
+            blames.push(self.nearest_source(source, std::slice::from_ref(state), copy, symptom)?);
         }
         blames.dedup();
         Ok(match blames[..] {
@@ -224,53 +232,59 @@ impl<'t> Tracer<'t> {
         source: &Source,
         states: &'t [State],
         copy: Option<State>,
-        it: ItemSymptom<'_>,
+        symptom: ItemSymptom<'_>,
     ) -> Result<Blamed, Lack> {
         let Some((state, control)) = self.nearest(states)? else {
             return Ok(Blamed::Unjudged);
         };
-        if source.filter.0.is_none() || it.is_repeated || it.failure.is_some() {
-            let is_shown = self.shows(Some(control), copy, it)?;
+        if source.filter.0.is_none() || symptom.is_repeated || symptom.failure.is_some() {
+            let is_shown = self.shows(Some(control), copy, symptom)?;
             let later = match is_shown {
-                Some(false) => self.later(state, it)?,
+                Some(false) => self.later(state, symptom)?,
                 _ => None,
             };
-            return later.map_or_else(|| self.passed_on(source, is_shown, state, it), Ok);
+            return later.map_or_else(|| self.passed_on(source, is_shown, state, symptom), Ok);
         }
-        let Some(live) = control.item(it.key) else {
+        let Some(live) = control.item(symptom.key) else {
             return Ok(Blamed::Unjudged);
         };
         let [_, image] = source.filter.images([None, live]);
-        let is_shown = explains(it.expected, it.found.first(), image.as_ref());
-        let it = ItemSymptom::new(it.key, it.expected, as_list(live));
-        self.passed_on(source, Some(is_shown), state, it)
+        let is_shown = explains(symptom.expected, symptom.found.first(), image.as_ref());
+        let symptom = ItemSymptom::new(symptom.key, symptom.expected, as_list(live));
+        self.passed_on(source, Some(is_shown), state, symptom)
     }
 
     /// Whose fault a wrong record of an incremental export is.
     fn record(&mut self, source: &'t Source, wrong: &Wrong) -> Result<Blamed, Lack> {
-        let (start, end) = (
-            self.nearest(source.since.as_slice())?,
-            self.nearest(&source.states)?,
-        );
-        let live = |side: Option<(State, &'t Control)>| Some((side?.0, side?.1.item(&wrong.key)?));
-        let (Some((start, before)), Some((end, after))) = (live(start), live(end)) else {
+        let start = self.nearest(source.since.as_slice())?;
+        let end = self.nearest(&source.states)?;
+        let live =
+            |(state, control): (State, &'t Control)| Some((state, control.item(&wrong.key)?));
+        let (Some((start, before)), Some((end, after))) =
+            (start.and_then(live), end.and_then(live))
+        else {
             return Ok(Blamed::Unjudged);
         };
         let images = source.filter.images([before, after]);
         let [old, new] = images.each_ref().map(Option::as_ref);
         let is_unchanged = are_equal(old, new);
         let old = old.filter(|_| source.has_old_images);
-        let ([expected_old, expected_new], found) = (wrong.expected.images(), wrong.found.images());
-        let sides = [(expected_old, found[0], old), (expected_new, found[1], new)];
+        let [expected_old, expected_new] = wrong.expected.images();
+        let [found_old, found_new] = wrong.found.images();
         // A missing or an extra image is no missing or extra record.
         let is_shown = match (&wrong.expected, &wrong.found, wrong.mismatch) {
             (_, FoundItem::Nothing, _) => is_unchanged,
             (.., Mismatch::Repeated) => false,
             (.., Mismatch::Extra) if is_unchanged => false,
-            (FoundItem::Nothing, ..) => sides.iter().all(|it| explains(None, it.1, it.2)),
+            (FoundItem::Nothing, ..) => {
+                explains(None, found_old, old) && explains(None, found_new, new)
+            }
             _ => {
-                let mut wrong = sides.iter().filter(|it| !are_equal(it.0, it.1)).peekable();
-                wrong.peek().is_some() && wrong.all(|it| explains(it.0, it.1, it.2))
+                let is_old_right = are_equal(expected_old, found_old);
+                let is_new_right = are_equal(expected_new, found_new);
+                let is_old_explained = is_old_right || explains(expected_old, found_old, old);
+                let is_new_explained = is_new_right || explains(expected_new, found_new, new);
+                is_old_explained && is_new_explained && !(is_old_right && is_new_right)
             }
         };
         // The control is the first reading of its state, and the table may have changed by itself since.
@@ -286,8 +300,8 @@ impl<'t> Tracer<'t> {
             _ if are_equal(expected_new, new) => (start, expected_old, before),
             _ => (end, expected_new, after),
         };
-        let it = ItemSymptom::new(&wrong.key, expected, as_list(live));
-        self.passed_on(source, Some(is_shown), state, it)
+        let symptom = ItemSymptom::new(&wrong.key, expected, as_list(live));
+        self.passed_on(source, Some(is_shown), state, symptom)
     }
 
     /// The blame for a symptom of a path, given whether the control of its source `state` shows it too.
@@ -296,10 +310,10 @@ impl<'t> Tracer<'t> {
         source: &Source,
         is_shown: Option<bool>,
         state: State,
-        it: ItemSymptom<'_>,
+        symptom: ItemSymptom<'_>,
     ) -> Result<Blamed, Lack> {
         Ok(match is_shown {
-            Some(true) if self.transcript.reads_first => self.table(state, it)?,
+            Some(true) if self.transcript.reads_first => self.table(state, symptom)?,
             // A late reading may show what the path has done to its source.
             Some(true) | None => Blamed::Unjudged,
             Some(false) => Blamed::Path(source.path),
@@ -307,13 +321,13 @@ impl<'t> Tracer<'t> {
     }
 
     /// Who is blamed if the source has come to show a symptom after its control was read, and perhaps before the path got it.
-    fn later(&self, state: State, it: ItemSymptom<'_>) -> Result<Option<Blamed>, Lack> {
+    fn later(&self, state: State, symptom: ItemSymptom<'_>) -> Result<Option<Blamed>, Lack> {
         if self.transcript.is_unsettled(state) {
             return Err(Lack::Reading(state));
         }
         let is_steady = self.transcript.is_stable(state);
         for [before, after] in self.transcript.readings(state).array_windows() {
-            if is_steady && self.shows(after.control.as_deref(), None, it)? == Some(true) {
+            if is_steady && self.shows(after.control.as_deref(), None, symptom)? == Some(true) {
                 return Ok(Some(source::suspect(self.transcript, before)));
             }
         }
@@ -325,34 +339,37 @@ impl<'t> Tracer<'t> {
         &self,
         control: Option<&Control>,
         copy: Option<State>,
-        it: ItemSymptom<'_>,
+        symptom: ItemSymptom<'_>,
     ) -> Result<Option<bool>, Lack> {
         let Some(control) = control else {
             return Ok(None);
         };
-        if let Some(got) = it.failure {
+        if let Some(got) = symptom.failure {
             let failure = control.failure.as_ref();
             return Ok(Some(failure.is_some_and(|own| fails_alike(own, got))));
         }
-        if !it.found.is_empty() {
-            let is_shown = it.found.iter().map(|found| match control.entry(found) {
-                Some(entry) if it.is_repeated && entry.len() == 1 => Some(false),
-                Some(entry) => {
-                    let mut items = entry.iter();
-                    Some(items.any(|live| explains(it.expected, Some(found), Some(live))))
-                }
-                None => (!control.has_gaps).then_some(false),
-            });
+        if !symptom.found.is_empty() {
+            let is_shown = symptom
+                .found
+                .iter()
+                .map(|found| match control.entry(found) {
+                    Some(entry) if symptom.is_repeated && entry.len() == 1 => Some(false),
+                    Some(entry) => {
+                        let mut items = entry.iter();
+                        Some(items.any(|live| explains(symptom.expected, Some(found), Some(live))))
+                    }
+                    None => (!control.has_gaps).then_some(false),
+                });
             let is_shown: Option<Vec<_>> = is_shown.collect();
             return Ok(is_shown.map(|each| !each.contains(&false)));
         }
-        Ok(match (control.find(it.key), copy) {
+        Ok(match (control.find(symptom.key), copy) {
             (None, _) => (!control.has_gaps).then_some(true),
             // Where the Scan of a live table lacks items too, only a lookup says whether the copy has this one.
             (Some(live), Some(copy)) if control.hides_items => {
                 let own = self.transcript.control(copy)?;
-                let own = own.and_then(|own| own.item(it.key));
-                own.map(|own| explains(it.expected, own, live.last()))
+                let own = own.and_then(|own| own.item(symptom.key));
+                own.map(|own| explains(symptom.expected, own, live.last()))
             }
             (Some(_), _) => Some(false),
         })

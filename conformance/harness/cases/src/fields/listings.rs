@@ -2,34 +2,101 @@
 
 use serde_json::{Value, json};
 
-use super::classes::{Class, sections_of};
+use super::classes::{Class, Row, Section, sections_of};
 use super::compare::Call;
 use super::description::{arn_of, description, is_pending, status_of};
 use super::position::Part;
 use super::report::{How, Wrong};
 use super::{Differences, Shadow};
+use crate::finding::Finding;
 use crate::json::Json;
-use crate::verdict::trail::NotCompared::UnknownToModel;
+use crate::verdict::trail::NotCompared::{self, UnknownToModel};
 
 /// For how long a listing may show a job in progress that has ended.
 const LAG_S: f64 = 60.0;
 
+/// The fields by which a request limits the size of a page.
+const LIMITS: [&str; 3] = ["Limit", "MaxResults", "PageSize"];
+
+/// One page of ListBackups, ListExports or ListImports, as the service has returned it.
+struct Page<'p> {
+    call: Call<'p>,
+    section: &'static Section,
+    /// The row of the list of entries.
+    row: &'static Row,
+    entries: &'p [Value],
+    /// The field of an entry that has its ARN.
+    arn_field: &'static str,
+    /// The field of a response that says where the next page starts, and the field of a request that takes it.
+    cursor_field: &'static str,
+    start_field: &'static str,
+    /// The rule that limits its size.
+    size_clause: &'static str,
+}
+
+impl<'p> Page<'p> {
+    fn of(call: Call<'p>, response: &'p Value) -> Option<Self> {
+        let (section, _) = sections_of(call.operation).next()?;
+        let row = section.rows.iter().find(|it| it.class == Class::Entries)?;
+        let (arn_field, size_clause) = match section.subject {
+            "backup" => ("BackupArn", "LIST-BACKUPS-012"),
+            "export" => ("ExportArn", "EXPORT-API-013"),
+            _ => ("ImportArn", "IMPORT-043"),
+        };
+        let (cursor_field, start_field) = match section.subject {
+            "backup" => ("LastEvaluatedBackupArn", "ExclusiveStartBackupArn"),
+            _ => ("NextToken", "NextToken"),
+        };
+        let entries = response.list(row.path);
+        Some(Self {
+            call,
+            section,
+            row,
+            entries,
+            arn_field,
+            cursor_field,
+            start_field,
+            size_clause,
+        })
+    }
+
+    /// The operation that describes an entry.
+    fn describing_operation(&self) -> String {
+        format!("Describe{}", self.arn_field.trim_end_matches("Arn"))
+    }
+
+    /// The model and the service do not give a backup quite the same time, so such a filter may select others.
+    fn has_time_filter(&self) -> bool {
+        let bounds = ["TimeRangeLowerBound", "TimeRangeUpperBound"];
+        bounds.iter().any(|it| self.call.input.get(it).is_some())
+    }
+
+    /// What its length should have been, if it is longer than the request allows.
+    fn wrong_length(&self) -> Option<Wrong> {
+        let limit = LIMITS
+            .iter()
+            .find_map(|it| self.call.input.get(it)?.as_u64())?;
+        if self.entries.len() as u64 <= limit {
+            return None;
+        }
+        let lengths = Vec::from_iter((0..=limit).map(|it| json!({ "$length": it })));
+        let wanted = format!("at most {limit} entries");
+        Some(Wrong::new(wanted, json!({ "$one_of": lengths })).by(self.size_clause))
+    }
+}
+
 impl Shadow {
     /// All that the model lists.
-    async fn entries(
-        &self,
-        call: Call<'_>,
-        list: &str,
-        [cursor, start]: [&str; 2],
-    ) -> Option<Vec<Value>> {
-        let (mut input, mut entries) = (call.input.clone(), Vec::new());
-        let is_paging = |name: &str| ["Limit", "MaxResults", "PageSize", start].contains(&name);
+    async fn entries_of_model(&self, page: &Page<'_>) -> Option<Vec<Value>> {
+        let mut input = page.call.input.clone();
+        let is_paging = |name: &str| LIMITS.contains(&name) || name == page.start_field;
         input.as_object_mut()?.retain(|name, _| !is_paging(name));
+        let mut entries = Vec::new();
         loop {
-            let page = self.ask(call.operation, &input).await?;
-            entries.extend_from_slice(page.list(list));
-            match page.text(cursor) {
-                Some(next) => input.set(start, next),
+            let response = self.ask(page.call.operation, &input).await?;
+            entries.extend_from_slice(response.list(page.row.path));
+            match response.text(page.cursor_field) {
+                Some(next) => input.set(page.start_field, next),
                 None => return Some(entries),
             }
         }
@@ -53,22 +120,15 @@ impl Shadow {
     }
 
     /// The rule by which the jobs of one table are listed, if this one is of a table that has since been deleted.
-    async fn clause_of_earlier_table(&self, call: Call<'_>, arn: &str) -> Option<&'static str> {
-        let (describe, input, clause) = match call.operation {
-            "ListExports" => (
-                "DescribeExport",
-                json!({ "ExportArn": arn }),
-                "EXPORT-API-016",
-            ),
-            "ListImports" => (
-                "DescribeImport",
-                json!({ "ImportArn": arn }),
-                "SURVIVAL-010",
-            ),
+    async fn clause_of_earlier_table(&self, page: &Page<'_>, arn: &str) -> Option<&'static str> {
+        let clause = match page.call.operation {
+            "ListExports" => "EXPORT-API-016",
+            "ListImports" => "SURVIVAL-010",
             _ => return None,
         };
-        let listed_table = call.input.text("TableArn")?;
-        let response = self.ask(describe, &input).await?;
+        let listed_table = page.call.input.text("TableArn")?;
+        let input = json!({ page.arn_field: arn });
+        let response = self.ask(&page.describing_operation(), &input).await?;
         let job = description(&response);
         let table = self.describe_table(listed_table).await;
         let is_earlier =
@@ -81,123 +141,120 @@ impl Shadow {
         call: Call<'_>,
         response: &Value,
     ) -> Differences {
-        let (section, _) = sections_of(call.operation).next().ok_or(UnknownToModel)?;
-        let row = section.rows.iter().find(|it| it.class == Class::Entries);
-        let row = row.ok_or(UnknownToModel)?;
-        let (id, paging, page_clause) = match section.subject {
-            "backup" => (
-                "BackupArn",
-                ["LastEvaluatedBackupArn", "ExclusiveStartBackupArn"],
-                "LIST-BACKUPS-012",
-            ),
-            "export" => ("ExportArn", ["NextToken"; 2], "EXPORT-API-013"),
-            _ => ("ImportArn", ["NextToken"; 2], "IMPORT-043"),
-        };
-        let models = self.entries(call, row.path, paging).await;
-        let (models, entries) = (models.ok_or(UnknownToModel)?, response.list(row.path));
-        let new = (self.new_system_backup(&models, entries))
-            .filter(|_| call.input.get("TableName").is_some());
-        // The two do not give a backup quite the same time.
-        let has_exact_filter = ["TimeRangeLowerBound", "TimeRangeUpperBound"]
-            .iter()
-            .all(|it| call.input.get(it).is_none());
-        let is_whole = response.text(paging[0]).is_none_or(str::is_empty)
-            && call.input.get(paging[1]).is_none();
-        let (mut found, mut wrong_entries) = (Vec::new(), Vec::new());
-        for (index, shown) in entries.iter().enumerate() {
-            let known = shown
-                .text(id)
-                .and_then(|it| self.memory.arns.get(it))
-                .cloned();
-            let model = models
-                .iter()
-                .find(|it| known.is_some() && it.text(id) == known.as_deref());
-            let new = new.filter(|it| it.1 == shown).map(|it| it.0);
-            let Some(model) = model.or(new) else {
-                // An expired one may be listed a little longer.
-                let describe = format!("Describe{}", id.trim_end_matches("Arn"));
-                if let Some(arn) = known.filter(|_| has_exact_filter)
-                    && (self.deleted.contains(&arn)
-                        || self.ask(&describe, &json!({ id: arn })).await.is_some())
+        let page = &Page::of(call, response).ok_or(UnknownToModel)?;
+        let models = self.entries_of_model(page).await.ok_or(UnknownToModel)?;
+        let mut found = Vec::new();
+        let extra = self.compare_entries(page, &models, &mut found).await?;
+        let mut wrong_entries = Vec::from_iter(extra.into_iter().map(|it| (it, How::ExtraEntry)));
+
+        let is_first = call.input.get(page.start_field).is_none();
+        let is_last = response.text(page.cursor_field).is_none_or(str::is_empty);
+        if is_first && is_last && !page.has_time_filter() {
+            let is_listed = |arn| page.entries.iter().any(|it| it.is(page.arn_field, arn));
+            for arn in models.iter().filter_map(|it| it.text(page.arn_field)) {
+                let is_missing = self.memory.arn(arn).is_some_and(|(own, _)| !is_listed(own));
+                if is_missing && self.memory.is_due(arn, call.now_s) {
+                    wrong_entries.push((arn.to_owned(), How::MissingEntry));
+                }
+            }
+        }
+        if let Some(wrong) = page.wrong_length() {
+            let length = Value::from(page.entries.len());
+            self.report_list(page, How::TooManyEntries, wrong, &length, &mut found);
+        }
+        let listed = Value::from_iter(page.entries.iter().filter_map(|it| it.text(page.arn_field)));
+        for (arn, how) in wrong_entries {
+            let (own, source) = self.memory.arn(&arn).ok_or(UnknownToModel)?;
+            let entry = json!({ page.arn_field: "${listed}" });
+            let mut wrong = match how {
+                How::ExtraEntry => Wrong::new(format!("no {own}"), json!({ "$lacks": entry })),
+                _ => Wrong::new(own, json!({ "$contains": [entry] })),
+            };
+            wrong.clause = self.clause_of_earlier_table(page, &arn).await;
+            let wrong = wrong.with("listed", source.clone());
+            self.report_list(page, how, wrong, &listed, &mut found);
+        }
+        Ok(found)
+    }
+
+    /// Compares the fields of each entry that the model lists too. Returns the model's ARNs of those that must not be listed.
+    async fn compare_entries(
+        &mut self,
+        page: &Page<'_>,
+        models: &[Value],
+        found: &mut Vec<Finding>,
+    ) -> Result<Vec<String>, NotCompared> {
+        let &Page {
+            call, arn_field, ..
+        } = page;
+        let new_pair = call
+            .input
+            .get("TableName")
+            .and(self.new_system_backup(models, page.entries));
+        let mut extra = Vec::new();
+        for (index, shown) in page.entries.iter().enumerate() {
+            let known_arn = shown
+                .text(arn_field)
+                .and_then(|it| self.memory.arns.get(it));
+            let known = known_arn.and_then(|arn| models.iter().find(|it| it.is(arn_field, arn)));
+            let new = new_pair
+                .filter(|(_, entry)| *entry == shown)
+                .map(|(model, _)| model);
+            let Some(model) = known.or(new) else {
+                if let Some(arn) = known_arn
+                    && !page.has_time_filter()
+                    && !self.has_expired(page, arn).await
                 {
-                    wrong_entries.push((arn, true));
+                    extra.push(arn.clone());
                 }
                 continue;
             };
-            let arn = model.text(id).ok_or(UnknownToModel)?;
-            let ended_s = self.memory.ended.get(arn).map(|it| it.1);
-            if status_of(shown).is_some_and(is_pending)
-                && ended_s.is_none_or(|it| call.now_s < it + LAG_S)
-            {
+            let arn = model.text(arn_field).ok_or(UnknownToModel)?;
+            let ended = self.memory.ended.get(arn);
+            let may_be_pending = ended.is_none_or(|(_, ended_s)| call.now_s < ended_s + LAG_S);
+            if may_be_pending && status_of(shown).is_some_and(is_pending) {
                 continue;
             }
-            let source = self
-                .memory
-                .arn(arn)
-                .map(|it| ("listed".to_owned(), it.1.clone()));
             if let Some(summary) = new {
                 self.system_backups.insert(arn.to_owned());
                 self.memory.lifetimes.note_backup(arn, summary);
             }
+            let source = self.memory.arn(arn).map(|(_, source)| source.clone());
             let selector = match source {
-                Some(_) => json!({ id: "${listed}" }),
+                Some(_) => json!({ arn_field: "${listed}" }),
                 None => json!({ "BackupType": "SYSTEM" }),
             };
-            let mut walk = self.walk(call, section, &[], [model, shown], &mut found);
-            walk.variables.extend(source);
-            walk.position.parts = vec![
-                Part::Field(row.path.to_owned()),
-                Part::Element(index, selector),
-            ];
+            let list = Part::Field(page.row.path.to_owned());
+            let mut walk = self.walk(call, page.section, &[], [model, shown], found);
+            walk.variables
+                .extend(source.map(|it| ("listed".to_owned(), it)));
+            walk.position.parts = vec![list, Part::Element(index, selector)];
             walk.compare(Some(model), Some(shown));
         }
-        for arn in models
-            .iter()
-            .filter_map(|it| it.text(id))
-            .filter(|_| is_whole && has_exact_filter)
-        {
-            let is_missing = |(own, _): (&str, _)| entries.iter().all(|it| !it.is(id, own));
-            if self.memory.is_due(arn, call.now_s) && self.memory.arn(arn).is_some_and(is_missing) {
-                wrong_entries.push((arn.to_owned(), false));
-            }
-        }
-        let mut limits = ["Limit", "MaxResults", "PageSize"].into_iter();
-        if let Some(limit) = limits
-            .find_map(|it| call.input.get(it)?.as_u64())
-            .filter(|it| *it < entries.len() as u64)
-        {
-            let lengths = Vec::from_iter((0..=limit).map(|it| json!({ "$length": it })));
-            let wrong = Wrong::new(
-                format!("at most {limit} entries"),
-                json!({ "$one_of": lengths }),
-            )
-            .by(page_clause);
-            let mut walk = self.walk(call, section, &[], [&Value::Null; 2], &mut found);
-            walk.position.parts = vec![Part::Field(row.path.to_owned())];
-            walk.report(row, How::TooManyEntries, wrong, Some(&entries.len().into()));
-        }
-        let listed = Value::from_iter(entries.iter().filter_map(|it| it.text(id)));
-        for (arn, is_extra) in wrong_entries {
-            let (own, source) = self.memory.arn(&arn).ok_or(UnknownToModel)?;
-            let entry = json!({ id: "${listed}" });
-            let (how, wrong) = match is_extra {
-                true => (
-                    How::ExtraEntry,
-                    Wrong::new(format!("no {own}"), json!({ "$lacks": entry })),
-                ),
-                false => (
-                    How::MissingEntry,
-                    Wrong::new(own, json!({ "$contains": [entry] })),
-                ),
-            };
-            let wrong = Wrong {
-                clause: self.clause_of_earlier_table(call, &arn).await,
-                ..wrong.with("listed", source.clone())
-            };
-            let mut walk = self.walk(call, section, &[], [&Value::Null; 2], &mut found);
-            walk.position.parts = vec![Part::Field(row.path.to_owned())];
-            walk.report(row, how, wrong, Some(&listed));
-        }
-        Ok(found)
+        Ok(extra)
+    }
+
+    /// Whether the model has lost an entry that nobody has deleted. The service may list it a little longer.
+    async fn has_expired(&self, page: &Page<'_>, arn: &str) -> bool {
+        let input = json!({ page.arn_field: arn });
+        !self.deleted.contains(arn)
+            && self
+                .ask(&page.describing_operation(), &input)
+                .await
+                .is_none()
+    }
+
+    /// Adds a finding about the list as a whole.
+    fn report_list(
+        &mut self,
+        page: &Page<'_>,
+        how: How,
+        wrong: Wrong,
+        shown: &Value,
+        found: &mut Vec<Finding>,
+    ) {
+        let mut walk = self.walk(page.call, page.section, &[], [&Value::Null; 2], found);
+        walk.position.parts = vec![Part::Field(page.row.path.to_owned())];
+        walk.report(page.row, how, wrong, Some(shown));
     }
 }

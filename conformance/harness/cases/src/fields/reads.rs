@@ -1,4 +1,4 @@
-//! Compares the responses to descriptions, once their subject is no longer in progress.
+//! Compares the service's description of a table, a backup, an export or an import with the model's, once it is no longer in progress.
 
 use std::sync::Arc;
 
@@ -39,24 +39,27 @@ impl Shadow {
         let has_ended = subject
             .as_ref()
             .is_some_and(|it| self.memory.ended.contains_key(it));
-        let is_unknown = self.stale_tables.contains(table) || named.is_some() != subject.is_some();
         let is_system_backup = subject
             .as_ref()
             .is_some_and(|it| self.system_backups.contains(it));
-        let may_reject = !(has_ended || is_system_backup)
-            || answer.is_throttle()
-            || answer.not_implemented().is_some();
+        let must_exist = has_ended || is_system_backup;
+        let may_reject = !must_exist || answer.is_throttle() || answer.not_implemented().is_some();
+        if !answer.is_ok() && may_reject {
+            return Err(UnusableResponse);
+        }
+        let is_unknown = self.stale_tables.contains(table) || named.is_some() != subject.is_some();
         match (operation, status) {
-            _ if !answer.is_ok() && may_reject => Err(UnusableResponse),
-            (_, Some(status)) if is_pending(status) => has_ended.then_some(()).ok_or(InProgress),
-            ("DescribeTable", Some(status)) if status == "ACTIVE" => Ok(()),
-            ("DescribeTable", _) => Err(UnusableResponse),
+            // To be in progress again after the end is a difference.
+            (_, Some(status)) if is_pending(status) && has_ended => {}
+            (_, Some(status)) if is_pending(status) => return Err(InProgress),
+            ("DescribeTable", Some(status)) if status == "ACTIVE" => {}
+            ("DescribeTable", _) => return Err(UnusableResponse),
             ("DescribeContinuousBackups", _) if self.open_windows.contains(table) => {
-                Err(OpenRecoveryPeriod)
+                return Err(OpenRecoveryPeriod);
             }
-            _ if is_unknown => Err(UnknownToModel),
-            _ => Ok(()),
-        }?;
+            _ if is_unknown => return Err(UnknownToModel),
+            _ => {}
+        }
         self.settle().await;
         let now_s = self.note_time(env).await?;
         let call = Call::new(operation, input, step, now_s);
@@ -75,45 +78,12 @@ impl Shadow {
             let rejection = rejection(call, answer).ok_or(UnusableResponse)?;
             return Ok(vec![Ok(vec![rejection])]);
         }
-        let mut open = self.open_fields(input);
-        let mut is_imported = false;
-        let copy = self.copies.remove(table);
-        if let ("DescribeTable", Some(copy)) = (operation, copy) {
-            (open, is_imported) = (copy.open, copy.summary.is_none());
-            // An ACTIVE table need not have one (RESTORE-004).
-            if let Some(mut summary) = copy
-                .summary
-                .filter(|_| shown.pointer("/Table/RestoreSummary").is_some())
-            {
-                summary.set("RestoreInProgress", false);
-                let table = model.get_mut("Table").ok_or(UnknownToModel)?;
-                table.set("RestoreSummary", summary);
-            }
-        }
-        // The records of sizes, and of counts after an error, are all of DynamoDB JSON.
-        let has_failed = status.is_some_and(|it| it == "FAILED");
-        let is_json = description(&model).is("InputFormat", "DYNAMODB_JSON");
-        if has_failed || !is_json {
-            open.push("ProcessedSizeBytes");
-        }
-        if has_failed && !is_json {
-            open.extend(["ProcessedItemCount", "ImportedItemCount", "ErrorCount"]);
-        }
-        // A new table may say DISABLED for a while, in which its recovery cannot be turned on (PITR-CFG-002).
-        let recovery = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus";
-        if model.is(recovery, "DISABLED") {
-            open.push("ContinuousBackupsStatus");
-        }
-        let call = Call {
-            open: &open,
-            ..call
-        };
-        let mut found = self.compare_responses(call, [&model, shown]);
-        let [model, shown] = [&model, shown].map(description);
-        let has_count = operation == "DescribeBackup" && !has_ended;
-        let count = has_count.then(|| self.writes.wrong_count(step, model, shown));
-        for finding in found.iter_mut().filter(|_| operation == "DescribeTable") {
-            fit_to_copy(finding, is_imported);
+        let mut all = vec![Ok(self.compare_description(call, &mut model, shown)?)];
+        if operation == "DescribeBackup" && !has_ended {
+            all.push(
+                self.writes
+                    .wrong_count(step, description(&model), description(shown)),
+            );
         }
         let is_final =
             |it: &&Value| matches!(it.as_str(), Some("AVAILABLE" | "COMPLETED" | "FAILED"));
@@ -121,8 +91,65 @@ impl Shadow {
             let end = (status.clone(), now_s);
             self.memory.ended.entry(subject).or_insert(end);
         }
-        Ok([Ok(found)].into_iter().chain(count).collect())
+        Ok(all)
     }
+
+    /// Compares two successful responses.
+    fn compare_description(
+        &mut self,
+        call: Call<'_>,
+        model: &mut Value,
+        shown: &Value,
+    ) -> Differences {
+        let is_of_table = call.operation == "DescribeTable";
+        let mut open = self.open_fields(call.input);
+        let mut is_imported = false;
+        let copy = self
+            .copies
+            .remove(source_table(call.input).unwrap_or_default());
+        if is_of_table && let Some(copy) = copy {
+            open = copy.open;
+            is_imported = copy.summary.is_none();
+            // An ACTIVE table need not have one (RESTORE-004).
+            let shows_summary = shown.pointer("/Table/RestoreSummary").is_some();
+            if shows_summary && let Some(mut summary) = copy.summary {
+                summary.set("RestoreInProgress", false);
+                let table = model.get_mut("Table").ok_or(UnknownToModel)?;
+                table.set("RestoreSummary", summary);
+            }
+        }
+        open.extend(undetermined_fields(model, shown));
+        let call = Call {
+            open: &open,
+            ..call
+        };
+        let mut found = self.compare_responses(call, [&*model, shown]);
+        for finding in found.iter_mut().filter(|_| is_of_table) {
+            fit_to_copy(finding, is_imported);
+        }
+        Ok(found)
+    }
+}
+
+/// The fields whose right value is not known, given the rest of two responses.
+fn undetermined_fields(model: &Value, shown: &Value) -> Vec<&'static str> {
+    let mut fields = Vec::new();
+    // DynamoDB's sizes, and its counts after an error, are on record only for imports of DynamoDB JSON.
+    let has_failed = status_of(description(shown)).is_some_and(|it| it == "FAILED");
+    let is_json = description(model).is("InputFormat", "DYNAMODB_JSON");
+    if has_failed || !is_json {
+        fields.push("ProcessedSizeBytes");
+    }
+    if has_failed && !is_json {
+        fields.extend(["ProcessedItemCount", "ImportedItemCount", "ErrorCount"]);
+    }
+    // A new table may say DISABLED for a while, in which its recovery cannot be turned on (PITR-CFG-002).
+    let recovery =
+        "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus";
+    if model.is(recovery, "DISABLED") {
+        fields.push("ContinuousBackupsStatus");
+    }
+    fields
 }
 
 /// A backup or a job that has ended can be described for as long as the model can.

@@ -13,6 +13,9 @@ use super::wrong::{ComparedItems, FoundItem};
 use crate::finding::{Got, Mismatch, Read, Wanted};
 use crate::pattern::difference::shortened;
 
+/// How much is kept of the reason why a line cannot be parsed.
+const REASON_CHARS_MAX: usize = 400;
+
 /// Compares one export with the dataset, line by line.
 pub struct ExportCheck {
     schema: Schema,
@@ -101,10 +104,8 @@ impl ExportCheck {
                 ]
             }
         };
-        let repeated = self
-            .exported_keys
-            .contains(&key)
-            .then(|| repetition(&name()));
+        let is_repeated = self.exported_keys.contains(&key);
+        let repeated = is_repeated.then(|| repetition(&name()));
         for (mismatch, words) in wrongs.into_iter().flatten().chain(repeated) {
             let before = self.period.as_ref().and_then(|it| it.old_image(&key));
             let sides = [(before, after), (old, new)].map(|it| self.images(it));
@@ -127,30 +128,21 @@ impl ExportCheck {
         self.allowed_versions
             .accept_legal_absences(&mut self.contents);
         for why in unreadable {
-            let (wanted, got) = (
-                Wanted::words("valid records"),
-                Got::Words(shortened(why, 400)),
-            );
+            let wanted = Wanted::words("valid records");
+            let got = Got::Words(shortened(why, REASON_CHARS_MAX));
             self.tally.add_failure(Mismatch::Unreadable, wanted, got);
         }
-        let before = |key| {
-            self.period
-                .as_ref()
-                .and_then(|period| period.before.get(key))
-        };
         let mut total = 0;
-        for (key, after) in self
-            .contents
-            .written_since(0)
-            .filter(|(key, after)| before(*key) != *after)
-        {
+        for (key, after) in self.contents.written_since(0) {
+            let before = self.period.as_ref().and_then(|it| it.before.get(key));
+            if before == after {
+                continue;
+            }
             total += 1;
             if !self.exported_keys.contains(key) {
-                let words = (
-                    format!("a record of {}", item_name(&self.schema, key)),
-                    Got::Nothing,
-                );
-                let sides = [self.images((before(key), after)), FoundItem::Nothing];
+                let wanted = format!("a record of {}", item_name(&self.schema, key));
+                let words = (wanted, Got::Nothing);
+                let sides = [self.images((before, after)), FoundItem::Nothing];
                 self.tally
                     .add(&self.schema, key, Mismatch::Missing, sides, words);
             }

@@ -114,13 +114,10 @@ impl<'a> Comparison<'a> {
         schema: &'a Schema,
         expected: impl IntoIterator<Item = (&'a Key, &'a Item)>,
     ) -> Self {
-        let expected = expected
-            .into_iter()
-            .map(|(key, item)| (key, (item, false)))
-            .collect();
+        let unreturned = expected.into_iter().map(|(key, item)| (key, (item, false)));
         Self {
             schema,
-            expected,
+            expected: unreturned.collect(),
             is_aborted: false,
             requests: Vec::new(),
             tally: WrongItemTally::default(),
@@ -185,10 +182,8 @@ impl<'a> Comparison<'a> {
             None => (None, false),
         };
         let wrong = mismatch(expected, Some(&item), item_label);
-        for (mismatch, words) in wrong
-            .into_iter()
-            .chain(was_returned.then(|| repetition(&item_label())))
-        {
+        let repeated = was_returned.then(|| repetition(&item_label()));
+        for (mismatch, words) in wrong.into_iter().chain(repeated) {
             let sides = [expected.map(item_json), Some(found().clone())];
             let sides = sides.map(|it| FoundItem::Items(Vec::from_iter(it)));
             self.tally.add(self.schema, &key, mismatch, sides, words);
@@ -208,11 +203,10 @@ impl<'a> Comparison<'a> {
 
     /// Counts the items that were never returned.
     pub fn finish(mut self, read: Read) -> ComparedItems {
-        let unreturned = self
-            .expected
-            .iter()
-            .filter(|(_, (_, was_returned))| !was_returned);
-        for (key, _) in unreturned.filter(|_| !self.is_aborted) {
+        for (key, (_, was_returned)) in &self.expected {
+            if *was_returned || self.is_aborted {
+                continue;
+            }
             let words = (item_name(self.schema, key), Got::Nothing);
             let sides = [FoundItem::Nothing, FoundItem::Nothing];
             self.tally
@@ -254,11 +248,8 @@ pub fn first_change(expected: &Item, found: &Item) -> (String, String, String) {
         return Default::default();
     };
     let (subpath, expected, found) = value_change(expected.get(name), found.get(name));
-    (
-        format!("{}{subpath}", format_brief(&json!(name))),
-        expected,
-        found,
-    )
+    let name = format_brief(&json!(name));
+    (format!("{name}{subpath}"), expected, found)
 }
 
 fn value_change(
@@ -271,11 +262,8 @@ fn value_change(
             (format!(".{subpath}"), expected, found)
         }
         (Some(AttributeValue::L(expected)), Some(AttributeValue::L(found))) => {
-            let index = expected
-                .iter()
-                .zip(found)
-                .take_while(|(left, right)| left == right)
-                .count();
+            let pairs = expected.iter().zip(found);
+            let index = pairs.take_while(|(left, right)| left == right).count();
             let (subpath, expected, found) = value_change(expected.get(index), found.get(index));
             (format!("[{index}]{subpath}"), expected, found)
         }

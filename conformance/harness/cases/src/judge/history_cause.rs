@@ -1,4 +1,6 @@
-//! Says in a few words what the wrong items of a copy have in common, by comparing them with the rounds of the history.
+//! Says in a few words what the wrong items of a backup or an export have in common.
+//!
+//! Many cases fill their table with one fixed *history*: rounds of writes. For these, it is known what has written each item.
 
 use std::collections::BTreeSet;
 
@@ -16,17 +18,7 @@ use crate::judge::wrong::Wrong;
 pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<String> {
     // Any other case is told apart without building the history.
     expected.first().and_then(key_of)?;
-    let is_expected = |round: &usize| {
-        let items = items_after(*round).into_iter().flatten();
-        let small = expected
-            .iter()
-            .filter(|it| !key_of(it).is_some_and(|it| is_large(&it)));
-        items
-            .filter(|(key, _)| !is_large(key))
-            .map(|(_, item)| item)
-            .eq(small)
-    };
-    let round = (0..=LAST_ROUND).find(is_expected)?;
+    let round = round_that_leaves(expected)?;
     let keys: Vec<HistoryKey> = wrongs
         .iter()
         .map(|it| key_of(&it.key))
@@ -58,43 +50,59 @@ pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<Stri
     if are_all_written && last_writes.iter().all(|it| it.error.is_some()) {
         return Some("rejected writes are in it".to_owned());
     }
-    let is_as_after = |rounds: std::ops::Range<usize>, key: &HistoryKey, wrong: &Wrong| {
-        let mut states = rounds.filter_map(items_after);
-        states.any(|items| are_equal(items.get(key), wrong.found.items().first()))
-    };
-    let pairs = || keys.iter().zip(wrongs);
-    let is_late = pairs().all(|(key, wrong)| is_as_after(round + 1..LAST_ROUND + 1, key, wrong));
+    let mut pairs = keys.iter().zip(wrongs);
+    let is_late = pairs
+        .clone()
+        .all(|(key, wrong)| is_as_after(round + 1..=LAST_ROUND, key, wrong));
     if is_late && !are_all(Mismatch::Missing) {
         return Some("later writes are in it".to_owned());
     }
-    if are_all_written && are_all(Mismatch::Extra) {
+    if !are_all_written {
+        return None;
+    }
+    if are_all(Mismatch::Extra) {
         return Some("deleted items return".to_owned());
     }
     let operations = BTreeSet::from_iter(last_writes.iter().map(|it| it.operation));
-    let is_early = |(key, wrong): (&HistoryKey, &&Wrong)| {
-        wrong.mismatch == Mismatch::Missing || is_as_after(0..round, key, wrong)
-    };
-    match Vec::from_iter(operations)[..] {
-        _ if !are_all_written => None,
+    if let [operation] = Vec::from_iter(operations)[..] {
         // Batches wrote these, but a copy is more likely to lose some of them for their number.
-        [_] if keys.iter().all(|it| it.0 == "many") => None,
-        [operation] => Some(format!("what {operation} wrote is {fate}")),
-        _ => pairs()
-            .all(is_early)
-            .then(|| "earlier writes are missing".to_owned()),
+        let are_of_many = keys.iter().all(|(group, _)| group == "many");
+        return (!are_of_many).then(|| format!("what {operation} wrote is {fate}"));
     }
+    let is_early = pairs.all(|(key, wrong)| {
+        wrong.mismatch == Mismatch::Missing || is_as_after(0..round, key, wrong)
+    });
+    is_early.then(|| "earlier writes are missing".to_owned())
+}
+
+/// The round after which the table has these items. Large items are not compared.
+fn round_that_leaves(expected: &[Value]) -> Option<usize> {
+    let is_small = |item: &&Value| !key_of(item).is_some_and(|key| is_large(&key));
+    (0..=LAST_ROUND).find(|round| {
+        let items = items_after(*round).into_iter().flatten();
+        let small = items.filter(|(key, _)| !is_large(key));
+        small
+            .map(|(_, item)| item)
+            .eq(expected.iter().filter(is_small))
+    })
+}
+
+/// Whether a wrong item is what its key has held after one of these rounds.
+fn is_as_after(rounds: impl Iterator<Item = usize>, key: &HistoryKey, wrong: &Wrong) -> bool {
+    let mut states = rounds.filter_map(items_after);
+    states.any(|items| are_equal(items.get(key), wrong.found.items().first()))
 }
 
 /// The one or two types of value that all these items hold. Lists and maps have the other types inside them.
 fn kinds_of_value(keys: &[HistoryKey]) -> Option<String> {
     let all = typed_values().map(|(name, _)| name);
-    let is_typed = |key: &HistoryKey| key.0 == "all types" || all.contains(&key.0.as_str());
+    let is_typed = |(group, _): &HistoryKey| group == "all types" || all.contains(&group.as_str());
     if !keys.iter().all(is_typed) {
         return None;
     }
     let mut kinds = Vec::from_iter(
         all.into_iter()
-            .filter(|name| keys.iter().any(|it| it.0 == *name)),
+            .filter(|name| keys.iter().any(|(group, _)| group == *name)),
     );
     let is_document = |name: &&str| ["lists", "maps"].contains(name);
     if !kinds.iter().all(is_document) {

@@ -9,7 +9,7 @@ use lookback_traffic::story::{WrongKeys, explain};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::wrong::ComparedItems;
+use super::wrong::{ComparedItems, Wrong};
 use crate::case::ExportStep;
 use crate::finding::{Blamed, Finding, Insight, Mismatch, Place, Read, RecoveryPath};
 use crate::json::Json;
@@ -23,9 +23,8 @@ const WRITES_MAX: usize = 4;
 
 /// What is wrong with the files of an export, given the document that its step judges.
 pub fn of_files(export: &Value) -> Option<Insight> {
-    let text_at = |pointer: &str| export.text(pointer);
     let has_data_files = export.pointer("/data/0").is_some();
-    let manifest = text_at("/files_text");
+    let manifest = export.text("/files_text");
     let names_no_file = |line: &&str| {
         let entry = line.parse::<Value>().unwrap_or_default();
         !line.trim().is_empty() && !entry.get("dataFileS3Key").is_some_and(Value::is_string)
@@ -33,7 +32,7 @@ pub fn of_files(export: &Value) -> Option<Insight> {
     if let Some(line) = manifest.and_then(|it| it.lines().find(names_no_file)) {
         return Some(Insight::UnreadableManifest(shortened(line, KEPT_CHARS_MAX)));
     }
-    match text_at("/wrong/lines/0") {
+    match export.text("/wrong/lines/0") {
         Some(why) => Some(Insight::UnreadableFile(shortened(why, KEPT_CHARS_MAX))),
         // Only an empty file manifest shows that an export without data files is complete.
         None if !has_data_files && manifest.is_none_or(|it| !it.trim().is_empty()) => {
@@ -78,58 +77,54 @@ pub fn of_fixed_scenario(
     compared: &ComparedItems,
     blames: &[Blamed],
 ) -> Option<Insight> {
-    let leading = blames.iter().min();
-    let first = blames.iter().position(|it| Some(it) == leading);
-    let keys = |mismatch| {
-        let wrongs = compared.wrongs.iter().zip(blames);
-        let wrongs =
-            wrongs.filter(|(it, blamed)| it.mismatch == mismatch && Some(*blamed) == leading);
-        Vec::from_iter(wrongs.map(|(it, _)| it.key.clone()))
-    };
-    let wrongs = compared.wrongs.iter().zip(blames);
-    let wrongs = Vec::from_iter(wrongs.filter(|it| Some(it.1) == leading).map(|it| it.0));
+    let wrongs = leading_wrongs(compared, blames);
     if let Some(cause) = history_cause::common_cause(list?, &wrongs) {
         return Some(Insight::Generated(cause));
     }
-    let [missing, changed, extra] =
-        &[Mismatch::Missing, Mismatch::Changed, Mismatch::Extra].map(keys);
-    let explanation = explain(
-        note?,
-        list?,
-        WrongKeys {
-            missing,
-            changed,
-            extra,
-            shown: first
-                .and_then(|it| compared.wrongs.get(it))
-                // The writes of an item do not explain a further copy of it.
-                .filter(|it| it.mismatch != Mismatch::Repeated)
-                .map(|it| &it.key),
-        },
-    )?;
+    let keys = |mismatch| {
+        let alike = wrongs.iter().filter(|it| it.mismatch == mismatch);
+        Vec::from_iter(alike.map(|it| it.key.clone()))
+    };
+    // The writes of an item do not explain a further copy of it.
+    let example = wrongs
+        .first()
+        .filter(|it| it.mismatch != Mismatch::Repeated);
+    let wrong_keys = WrongKeys {
+        missing: &keys(Mismatch::Missing),
+        changed: &keys(Mismatch::Changed),
+        extra: &keys(Mismatch::Extra),
+        shown: example.map(|it| &it.key),
+    };
+    let explanation = explain(note?, list?, wrong_keys)?;
     let last = explanation.calls.iter().rev().take(WRITES_MAX).rev();
-    let writes = last.map(|(when, step)| {
-        let text = |field| step.text(field);
-        let write = match (text("call"), step.get("in").or(step.get("lines"))) {
-            (Some(call), Some(input)) => format!("{call} {input}"),
-            (_, lines) => format!(
-                "{} has the lines {}",
-                text("put").unwrap_or_default(),
-                lines.unwrap_or(step)
-            ),
-        };
-        shortened(&format!("{when}: {write}"), KEPT_CHARS_MAX)
-    });
+    let writes = last.map(|(when, step)| format!("{when}: {}", write_in_words(step)));
+    let place = match blames.iter().min() {
+        Some(blamed) if blamed.is_live_table() => "the live table too",
+        _ => note?,
+    };
     Some(Insight::Story {
-        sentence: match leading {
-            Some(blamed) if blamed.is_live_table() => {
-                format!("in the live table too, {}", explanation.sentence)
-            }
-            _ => format!("in {}, {}", note?, explanation.sentence),
-        },
+        sentence: format!("in {place}, {}", explanation.sentence),
         names_cause: explanation.names_cause,
-        writes: writes.collect(),
+        writes: writes.map(|it| shortened(&it, KEPT_CHARS_MAX)).collect(),
     })
+}
+
+/// The wrong items that a report begins with: those whose blame comes first. `blames` has an entry for each.
+fn leading_wrongs<'c>(compared: &'c ComparedItems, blames: &[Blamed]) -> Vec<&'c Wrong> {
+    let leading = blames.iter().min();
+    let pairs = compared.wrongs.iter().zip(blames);
+    let pairs = pairs.filter(|(_, blamed)| Some(*blamed) == leading);
+    pairs.map(|(wrong, _)| wrong).collect()
+}
+
+/// Takes a step that calls an operation, or that uploads a file.
+fn write_in_words(step: &Value) -> String {
+    let content = step.get("in").or(step.get("lines"));
+    if let Some((operation, input)) = step.text("call").zip(content) {
+        return format!("{operation} {input}");
+    }
+    let file = step.text("put").unwrap_or_default();
+    format!("{file} has the lines {}", content.unwrap_or(step))
 }
 
 /// What a fixed scenario was asking for when its request was rejected.
@@ -161,13 +156,12 @@ pub fn of_generated(
 ) -> Option<Insight> {
     // Other reads return only a part of the items.
     let is_whole = compared.place == Place::Read(Read::default()) && !compared.is_aborted;
-    let (schema, leading) = (dataset.schema(), blames.iter().min().filter(|_| is_whole)?);
-    let wrongs = compared
-        .wrongs
-        .iter()
-        .zip(blames)
-        .filter(|(_, it)| *it == leading);
-    let keys = wrongs.map(|(it, _)| schema.key(&*AnswerItem::deserialize(&it.key).ok()?));
+    if !is_whole || blames.is_empty() {
+        return None;
+    }
+    let schema = dataset.schema();
+    let wrongs = leading_wrongs(compared, blames).into_iter();
+    let keys = wrongs.map(|it| schema.key(&*AnswerItem::deserialize(&it.key).ok()?));
     let keys = keys.collect::<Option<BTreeSet<_>>>()?;
     let common = dataset.common_to(&keys)?;
     Some(Insight::Generated(format!(

@@ -78,53 +78,48 @@ impl Wrong {
         expected: Option<&Value>,
         found: Option<&Value>,
     ) -> Vec<WrongPart> {
-        let label = || format!("the {noun} {}", format_brief(&self.key));
-        let worded =
-            |within: &[&str], wanted: String, got: Option<&Value>, absent: &str| WrongPart {
-                wanted: Wanted::Words(wanted),
-                got: Got::Words(got.map_or_else(|| absent.to_owned(), format_brief)),
-                ..self.part(Some(&self.key), within)
-            };
+        let label = format!("the {noun} {}", format_brief(&self.key));
+        let whole = |damage, wanted, got| WrongPart {
+            damage,
+            wanted: Wanted::Words(wanted),
+            got: Got::Words(got),
+            ..self.part(Some(&self.key), &[noun])
+        };
         let (expected, found) = match (expected, found) {
             (Some(expected), Some(found)) => (expected, found),
             (None, None) => return Vec::new(),
-            (Some(_), None) => {
-                let (part, damage) = (worded(&[noun], label(), None, "nothing"), Damage::Missing);
-                return vec![WrongPart { damage, ..part }];
-            }
-            (None, found) => {
-                let part = worded(&[noun], format!("not {}", label()), found, "");
-                let damage = Damage::Other;
-                return vec![WrongPart { damage, ..part }];
+            (Some(_), None) => return vec![whole(Damage::Missing, label, "nothing".to_owned())],
+            (None, Some(found)) => {
+                return vec![whole(
+                    Damage::Other,
+                    format!("not {label}"),
+                    format_brief(found),
+                )];
             }
         };
         let names = Vec::from_iter(differing_names(Some(expected), found));
-        let of_attribute = |name: &String| {
-            // The words of a wrong item are about its first attribute, and lead into a long or nested value.
-            if names.len() == 1 && noun == "item" {
-                return self.part(Some(&self.key), &[noun, name]);
+        // The words of a wrong item are about its first attribute, and lead into a long or nested value.
+        let has_words = names.len() == 1 && noun == "item";
+        let mut parts = Vec::new();
+        for name in names {
+            let [expected, found] = [expected, found].map(|it| it.get(name));
+            let mut attribute = self.part(Some(&self.key), &[noun, name]);
+            if !has_words {
+                let value = expected.map_or("nothing".to_owned(), format_brief);
+                let name = format_brief(&name.as_str().into());
+                attribute.wanted =
+                    Wanted::Words(format!("{value} in the attribute {name} of {label}"));
+                attribute.got =
+                    Got::Words(found.map_or("no such attribute".to_owned(), format_brief));
             }
-            let value = expected.get(name).map(format_brief);
-            let (value, shown) = (
-                value.as_deref().unwrap_or("nothing"),
-                Value::from(name.as_str()),
-            );
-            let wanted = format!(
-                "{value} in the attribute {} of {}",
-                format_brief(&shown),
-                label()
-            );
-            worded(&[noun, name], wanted, found.get(name), "no such attribute")
-        };
-        let parts = names.iter().flat_map(|name| {
-            let whole = of_attribute(name);
-            let places = wrong_places(expected.get(name), found.get(name)).into_iter();
-            places.map(move |(below, damage)| WrongPart {
-                within: [whole.within.clone(), below].concat(),
-                damage,
-                ..whole.clone()
-            })
-        });
-        parts.collect()
+            for (below, damage) in wrong_places(expected, found) {
+                parts.push(WrongPart {
+                    within: [attribute.within.clone(), below].concat(),
+                    damage,
+                    ..attribute.clone()
+                });
+            }
+        }
+        parts
     }
 }

@@ -171,15 +171,18 @@ impl ComparedItems {
     /// The request that has returned the first wrong item, or should have.
     pub fn request_of_example(&self, blames: &[Blamed]) -> Option<&Request> {
         let groups = self.by_blame(blames);
-        let wrongs = groups.first()?.1.iter();
-        let example = wrongs.min_by_key(|it| it.mismatch)?;
+        let example = groups
+            .values()
+            .next()?
+            .iter()
+            .min_by_key(|it| it.mismatch)?;
         let mut requests = self.requests.iter();
         let lookup = requests.find(|(_, keys)| keys.contains(&example.key));
-        Some(&lookup.or(self.requests.first())?.0)
+        lookup.or(self.requests.first()).map(|(request, _)| request)
     }
 
     /// The wrong items by whose fault they are. Those of the step's own path come first, and those of the live table last.
-    fn by_blame(&self, blames: &[Blamed]) -> Vec<(Blamed, Vec<&Wrong>)> {
+    fn by_blame(&self, blames: &[Blamed]) -> BTreeMap<Blamed, Vec<&Wrong>> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         let (count, has_blames) = (self.wrongs.len(), !blames.is_empty());
         assert!(
@@ -187,14 +190,11 @@ impl ComparedItems {
             "{} blames for {count} wrong items",
             blames.len()
         );
-        let blames = blames
-            .iter()
-            .copied()
-            .chain(std::iter::repeat(Blamed::default()));
-        for (wrong, blamed) in self.wrongs.iter().zip(blames) {
+        for (index, wrong) in self.wrongs.iter().enumerate() {
+            let blamed = blames.get(index).copied().unwrap_or_default();
             groups.entry(blamed).or_default().push(wrong);
         }
-        groups.into_iter().collect()
+        groups
     }
 
     /// `blames` has an entry for each wrong item, or none.

@@ -22,6 +22,8 @@ const ROUNDING_S: f64 = 0.001;
 
 const ENABLES_RECOVERY: &str = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
 const PERIOD_START: &str = "/IncrementalExportSpecification/ExportFromTime";
+const PERIOD_END: &str = "/IncrementalExportSpecification/ExportToTime";
+const VIEW_TYPE: &str = "/IncrementalExportSpecification/ExportViewType";
 
 /// Whether an operation starts work that goes on after its response.
 pub fn starts_job(operation: &str) -> bool {
@@ -38,6 +40,18 @@ impl Table {
     /// Whether a request is about this table, and no read.
     pub(super) fn is_touched_by(&self, request: &Request) -> bool {
         !self.is_deleted && !is_read(&request.operation) && names_table(request, &self.name)
+    }
+}
+
+impl Source {
+    fn of(input: &Value, path: RecoveryPath, states: Vec<State>) -> Self {
+        Self {
+            path,
+            states,
+            since: None,
+            has_old_images: !input.is(VIEW_TYPE, "NEW_IMAGE"),
+            filter: Filter(input.get("FilterSpecification").cloned()),
+        }
     }
 }
 
@@ -115,79 +129,60 @@ impl Transcript {
         now_s: Option<f64>,
     ) -> Option<()> {
         let input: &Value = &serde_json::from_slice(&request.body).ok()?;
-        let text = |pointer| input.text(pointer);
-        let arn = |pointer| Some(answer.text(pointer)?.to_owned());
-        let (caller, state) = (request.caller, self.state_named(request.caller, input));
-        let source = |path, states| Source {
-            path,
-            states,
-            since: None,
-            has_old_images: text("/IncrementalExportSpecification/ExportViewType")
-                != Some("NEW_IMAGE"),
-            filter: Filter(input.get("FilterSpecification").cloned()),
-        };
+        let caller = request.caller;
+        let state = self.state_named(caller, input);
         let states_at = |pointer, lag_s| {
             let at_s = input.pointer(pointer).and_then(Value::as_f64);
-            state.map_or_else(Vec::new, |it| {
-                self.states_at(it, at_s, now_s.map(|now| now - lag_s))
-            })
+            let earliest_s = now_s.map(|now| now - lag_s);
+            state.map_or_else(Vec::new, |it| self.states_at(it, at_s, earliest_s))
         };
         match request.operation.as_str() {
             "CreateTable" => {
                 let definition = definition_of(input, None);
-                self.add(caller, text("/TableName")?, definition, None);
+                self.add(caller, input.text("TableName")?, definition, None);
             }
-            "ImportTable" => {
-                let parameters = input.get("TableCreationParameters")?;
-                let export = text("/S3BucketSource/S3KeyPrefix").and_then(|it| self.export_at(it));
-                let source = Source {
-                    path: RecoveryPath::Import,
-                    ..export.map_or_else(|| source(RecoveryPath::Import, Vec::new()), Clone::clone)
-                };
-                let name = parameters.text("TableName")?;
-                self.add(caller, name, definition_of(parameters, None), Some(source))?
-                    .import_arn = arn("/ImportTableDescription/ImportArn");
-            }
+            "ImportTable" => self.add_imported(caller, input, answer)?,
             "RestoreTableToPointInTime" => {
                 let states = states_at("/RestoreDateTime", LAG_S);
-                self.add_restored(caller, input, source(RecoveryPath::PointInTime, states));
+                self.add_restored(
+                    caller,
+                    input,
+                    Source::of(input, RecoveryPath::PointInTime, states),
+                );
             }
             "RestoreTableFromBackup" => {
-                let backup = text("/BackupArn")?;
-                let source = match self.backups.get(backup) {
-                    Some(states) => source(RecoveryPath::Backup, states.clone()),
-                    None => source(RecoveryPath::SystemBackup, self.sources_of_system(backup)),
+                let backup = input.text("BackupArn")?;
+                let (path, states) = match self.backups.get(backup) {
+                    Some(states) => (RecoveryPath::Backup, states.clone()),
+                    None => (RecoveryPath::SystemBackup, self.sources_of_system(backup)),
                 };
-                self.add_restored(caller, input, source);
+                self.add_restored(caller, input, Source::of(input, path, states));
             }
             "ExportTableToPointInTime" => {
                 let source = match input.pointer(PERIOD_START) {
-                    None => source(
+                    None => Source::of(
+                        input,
                         RecoveryPath::Export,
                         states_at("/ExportTime", EXPORT_BAND_S),
                     ),
                     Some(_) => Source {
                         since: states_at(PERIOD_START, 0.0).pop(),
-                        ..source(
-                            RecoveryPath::Incremental,
-                            states_at("/IncrementalExportSpecification/ExportToTime", 0.0),
-                        )
+                        ..Source::of(input, RecoveryPath::Incremental, states_at(PERIOD_END, 0.0))
                     },
                 };
                 // A repeated token returns the first export.
-                self.exports
-                    .entry(arn("/ExportDescription/ExportArn")?)
-                    .or_insert(source);
+                let arn = answer.text("/ExportDescription/ExportArn")?;
+                self.exports.entry(arn.to_owned()).or_insert(source);
             }
             "CreateBackup" => {
-                let backup = arn("/BackupDetails/BackupArn")?;
-                self.note_backup(&backup, state?);
+                let arn = answer.text("/BackupDetails/BackupArn")?;
+                self.note_backup(arn, state?);
                 let table = self.tables.get_mut(state?.table)?;
                 table.has_backup_of_state = true;
-                self.backup_definitions
-                    .insert(backup, table.definition.clone()?);
+                let definition = table.definition.clone()?;
+                self.backup_definitions.insert(arn.to_owned(), definition);
             }
-            "ListBackups" if text("/BackupType") == Some("SYSTEM") => {
+            "ListBackups" if input.is("BackupType", "SYSTEM") => {
                 let mut new = Vec::new();
                 for summary in answer.at("/BackupSummaries")?.as_array()? {
                     let arn = summary.text("BackupArn")?;
@@ -200,11 +195,30 @@ impl Transcript {
                 let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
                 self.note_listing(caller, &new, since_s.unwrap_or(f64::MIN));
             }
-            operation => self
-                .tables
-                .get_mut(state?.table)?
-                .note_change(operation, input),
+            operation => {
+                let table = self.tables.get_mut(state?.table)?;
+                table.note_change(operation, input);
+            }
         }
+        Some(())
+    }
+
+    /// An import of an export has the source of that export.
+    fn add_imported(&mut self, caller: Caller, input: &Value, answer: &Answer) -> Option<()> {
+        let parameters = input.get("TableCreationParameters")?;
+        let prefix = input.text("/S3BucketSource/S3KeyPrefix");
+        let path = RecoveryPath::Import;
+        let source = match prefix.and_then(|it| self.export_at(it)) {
+            Some(export) => Source {
+                path,
+                ..export.clone()
+            },
+            None => Source::of(input, path, Vec::new()),
+        };
+        let name = parameters.text("TableName")?;
+        let table = self.add(caller, name, definition_of(parameters, None), Some(source))?;
+        let arn = answer.text("/ImportTableDescription/ImportArn");
+        table.import_arn = arn.map(str::to_owned);
         Some(())
     }
 
@@ -280,8 +294,9 @@ impl Transcript {
     }
 
     fn tied_to(&self, arn: &str) -> Vec<State> {
-        let is_tied = |it: &(State, &Table)| it.1.system_backups.iter().any(|it| it == arn);
-        self.tables().filter(is_tied).map(|it| it.0).collect()
+        let is_tied = |table: &Table| table.system_backups.iter().any(|it| it == arn);
+        let tied = self.tables().filter(|(_, table)| is_tied(table));
+        tied.map(|(state, _)| state).collect()
     }
 
     fn sources_of_system(&self, arn: &str) -> Vec<State> {
@@ -342,18 +357,15 @@ impl Table {
                 self.recoverable_from = is_on(ENABLES_RECOVERY).then_some(from);
             }
             "UpdateTimeToLive" if is_on("/TimeToLiveSpecification/Enabled") => {
-                let name = input
-                    .text("/TimeToLiveSpecification/AttributeName")
-                    .unwrap_or_default();
-                (self.expiry_attribute, self.is_volatile) = (Some(name.to_owned()), true);
+                let name = input.text("/TimeToLiveSpecification/AttributeName");
+                self.expiry_attribute = Some(name.unwrap_or_default().to_owned());
+                self.is_volatile = true;
                 self.expiring_from.get_or_insert(self.spans.len() - 1);
             }
             "UpdateTable" => {
                 self.revise();
-                self.definition = self
-                    .definition
-                    .take()
-                    .and_then(|it| with_index_updates(it, input));
+                let before = self.definition.take();
+                self.definition = before.and_then(|it| with_index_updates(it, input));
             }
             "DeleteTable" => self.is_deleted = true,
             _ => {}

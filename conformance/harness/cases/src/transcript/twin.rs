@@ -16,6 +16,9 @@ use crate::judge::generated::item_json;
 /// How many items a sample has: one batch (ITEM-016).
 pub const BATCH_ITEMS_MAX: usize = 25;
 
+/// What follows the name of a table in JSON. A statement has the name in escaped quotes.
+const QUOTES: [&str; 2] = ["\"", "\\\""];
+
 /// The lists of indexes in a table's definition, and the fields of a restore that replace them.
 const INDEX_LISTS: [(&str, &str); 2] = [
     ("GlobalSecondaryIndexes", "GlobalSecondaryIndexOverride"),
@@ -58,14 +61,10 @@ impl Expiry {
     /// The keys that expire in a twin too: those to which its own writes have given the same time.
     pub fn keys_in<'e>(&'e self, twin: &Control) -> Vec<&'e Value> {
         let vanished = self.vanished.iter().filter(|(key, last_seen)| {
-            let own = twin
-                .item(key)
-                .flatten()
-                .and_then(|it| it.get(&self.attribute));
-            own.is_some()
-                && last_seen
-                    .as_ref()
-                    .is_none_or(|it| it.get(&self.attribute) == own)
+            let item = twin.item(key).flatten();
+            let time = item.and_then(|it| it.get(&self.attribute));
+            let has_same_time = |item: &Value| item.get(&self.attribute) == time;
+            time.is_some() && last_seen.as_ref().is_none_or(has_same_time)
         });
         vanished.map(|(key, _)| key).collect()
     }
@@ -138,13 +137,8 @@ impl Transcript {
         }
 
         for state in Vec::from_iter(state.and_earlier()).into_iter().rev() {
-            for write in table
-                .writes
-                .list
-                .iter()
-                .take(self.write_count(state))
-                .skip(written_count)
-            {
+            let writes = table.writes.list.iter().take(self.write_count(state));
+            for write in writes.skip(written_count) {
                 let mut others = self.tables.iter().filter(|it| it.name != table.name);
                 let is_shared = others.any(|it| names_table(&write.request, &it.name));
                 // Another table may be the reason for a rejection.
@@ -215,17 +209,16 @@ pub fn names_table(request: &Request, name: &str) -> bool {
 }
 
 fn text_names(json: &str, name: &str) -> bool {
-    let ends = ["\"", "\\\""].map(|quote| format!("{name}{quote}"));
+    let ends = QUOTES.map(|quote| format!("{name}{quote}"));
     ends.iter().any(|it| json.contains(it))
 }
 
-/// JSON with another table name. A statement has the name in escaped quotes.
+/// JSON with another table name.
 pub fn renamed(json: &Value, name: &str, new_name: &str) -> Value {
-    let text = ["\"", "\\\""]
-        .into_iter()
-        .fold(json.to_string(), |text, quote| {
-            text.replace(&format!("{name}{quote}"), &format!("{new_name}{quote}"))
-        });
+    let mut text = json.to_string();
+    for quote in QUOTES {
+        text = text.replace(&format!("{name}{quote}"), &format!("{new_name}{quote}"));
+    }
     text.parse().unwrap_or_default()
 }
 
