@@ -19,8 +19,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-pub use crate::verdict::CaseResult;
-pub use crate::verdict::{Observed, TargetReport, Verdict};
+pub use crate::verdict::{CaseResult, Observed, TargetReport, Verdict};
 pub use answer::Answer;
 pub use observe::lacks::UnsupportedCapabilities;
 pub use observe::poll::estimated_idle_s;
@@ -183,10 +182,8 @@ impl Options {
             reconnect_pause: RECONNECT_PAUSE,
             shared: Arc::default(),
             keeper: None,
-
             policy: Policy::default(),
             stops_at: None,
-
             omitted: Vec::new(),
         }
     }

@@ -41,7 +41,8 @@ impl CreatedResources {
     /// Enters the resources into a ledger.
     pub(crate) fn added_to(&self, mut ledger: Ledger) -> Ledger {
         let saved = self.clone();
-        let (tables, backups) = (saved.tables.into_iter(), saved.backups.into_iter());
+        let tables = saved.tables.into_iter();
+        let backups = saved.backups.into_iter();
         tables
             .map(|(caller, name)| Resource::Table(caller, name))
             .chain(backups.map(|(caller, arn)| Resource::Backup(caller, arn)))
@@ -71,7 +72,8 @@ impl CreatedResources {
             .tables()
             .filter(|(_, table)| table.starts_with(lookback_account::names::PREFIX))
         {
-            let (owner, backoff) = (Ledger::new(table), Backoff::default());
+            let owner = Ledger::new(table);
+            let backoff = Backoff::default();
             let found = owner.find_backups(target, caller, table, &backoff).await;
             found
                 .into_iter()

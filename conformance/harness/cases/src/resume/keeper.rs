@@ -22,7 +22,8 @@ use crate::sync::lock;
 use crate::transcript::requests::is_read;
 use crate::verdict::{CaseResult, Throttles};
 
-/// The state file of `--resume`, shared by the running cases. After a failed update the caller must send no further request.
+/// The state file of `--resume`, shared by the running cases. An update fails if the file cannot be written, and the caller
+/// must then send no further request.
 #[derive(Debug)]
 pub struct ResumeStore {
     file: StateFile,
@@ -85,7 +86,8 @@ impl ResumeStore {
     /// # Errors
     /// A case in the file is damaged.
     pub fn restore_cases(&self, corpus: &mut Corpus) -> Result<Vec<String>, ResumeError> {
-        let (inner, mut notes) = (&mut *lock(&self.inner), Vec::new());
+        let inner = &mut *lock(&self.inner);
+        let mut notes = Vec::new();
         for (id, entry) in &mut inner.state.cases {
             let today = corpus.cases.iter().find(|it| it.id == *id);
             // What a case has found belongs to its text.
@@ -157,7 +159,7 @@ impl ResumeStore {
     /// The resource name prefix, created resources and saved state of a case; `None` unless the case is suspended.
     pub fn waiting(&self, id: &str) -> Option<(String, CreatedResources, Waiting)> {
         let inner = lock(&self.inner);
-        let (_, entry, waiting) = inner.state.suspended().find(|it| it.0 == id)?;
+        let (_, entry, waiting) = inner.state.suspended().find(|(it, _, _)| *it == id)?;
         Some((entry.prefix.clone(), entry.made.clone(), waiting.clone()))
     }
 
@@ -211,9 +213,6 @@ impl ResumeStore {
     }
 
     /// Saves the verdict of a case, and the resources that are still to be deleted.
-    ///
-    /// # Errors
-    /// The file cannot be written.
     pub(crate) fn record_verdict(
         &self,
         run: &CaseResult,
@@ -229,9 +228,6 @@ impl ResumeStore {
     }
 
     /// Saves a failure of a case that goes on.
-    ///
-    /// # Errors
-    /// The file cannot be written.
     pub(crate) fn record_failure(&self, id: &str, failure: &Findings) -> Result<(), String> {
         self.update_entry(id, |entry| entry.keep_findings(failure))
     }
@@ -283,9 +279,6 @@ impl ResumeStore {
     }
 
     /// Saves the `loss` of a table of a suspended case, and schedules the case for clean-up and restart.
-    ///
-    /// # Errors
-    /// The file cannot be written.
     pub(crate) fn give_up_waiting(&self, id: &str, loss: &Findings) -> Result<(), String> {
         self.update_entry(id, |entry| {
             entry.keep_findings(loss);
@@ -296,24 +289,21 @@ impl ResumeStore {
     /// The resources that finished or interrupted cases have left, by case id.
     pub fn leftovers(&self) -> Vec<(String, CreatedResources)> {
         let inner = lock(&self.inner);
-        let with_leftovers = inner
-            .state
-            .cases
-            .iter()
-            .filter(|(_, entry)| match entry.stage {
+        let mut leftovers = Vec::new();
+        for (id, entry) in &inner.state.cases {
+            let has_leftovers = match entry.stage {
                 Stage::Waiting(_) => false,
                 Stage::Begun => true,
                 Stage::Open | Stage::Judged(_) => !entry.made.is_empty(),
-            });
-        with_leftovers
-            .map(|(id, entry)| (id.clone(), entry.made.clone()))
-            .collect()
+            };
+            if has_leftovers {
+                leftovers.push((id.clone(), entry.made.clone()));
+            }
+        }
+        leftovers
     }
 
     /// Records that the resources of a case were deleted.
-    ///
-    /// # Errors
-    /// The file cannot be written.
     pub(crate) fn record_cleanup(&self, id: &str) -> Result<(), String> {
         self.update_entry(id, |entry| {
             entry.made = CreatedResources::default();
@@ -352,9 +342,6 @@ impl ResumeStore {
     }
 
     /// Marks the run as finished if every case has a verdict, and returns whether it did.
-    ///
-    /// # Errors
-    /// The file cannot be written.
     pub(crate) fn finish_if_complete(&self) -> Result<bool, String> {
         let is_complete = lock(&self.inner).state.cases.values().all(
             |entry| matches!(&entry.stage, Stage::Judged(run) if run.verdict != Verdict::Pending),
@@ -401,6 +388,7 @@ impl State {
 
     /// The name prefixes of suspended cases, whose resources must not be deleted.
     pub fn suspended_prefixes(&self) -> BTreeSet<String> {
-        self.suspended().map(|it| it.1.prefix.clone()).collect()
+        let entries = self.suspended().map(|(_, entry, _)| entry);
+        entries.map(|it| it.prefix.clone()).collect()
     }
 }

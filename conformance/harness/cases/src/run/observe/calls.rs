@@ -43,6 +43,11 @@ impl Calls {
         answer.as_ref()
     }
 
+    /// The last request with its response, if it has got one.
+    pub fn last_answered(&self) -> Option<(&Request, &Answer)> {
+        self.last_request().zip(self.last_answer())
+    }
+
     /// Since when the case has repeated this request to see the end of some work.
     pub fn awaited_since(&self, request: &Request) -> Instant {
         match &self.awaited {

@@ -1,4 +1,5 @@
-//! Reads the tables of a case when its [transcript](crate::transcript) says so, and notes the evidence in its journal.
+//! Reads the live tables of a case before a backup or an export takes their items. Such a *control* shows later whether an item
+//! was lost by the recovery, or was never there. The [transcript](crate::transcript) says when to read.
 //!
 //! These requests are no part of the case, and nothing that happens to them changes its verdict. A case with bulk data reads its
 //! tables only after wrong items, and is [run once more](crate::run::schedule::attempt) if that was too late.
@@ -63,14 +64,17 @@ pub struct Controls {
 /// What is known of a request before it is sent.
 pub(super) struct Before {
     now_s: Option<f64>,
-    /// The tables that it has to leave alone: if it succeeds, and if it is rejected.
-    bystanders: [Vec<Bystander>; 2],
+    /// The tables that it has to leave alone if it succeeds.
+    bystanders_of_success: Vec<Bystander>,
+    /// Those that it has to leave alone if it is rejected.
+    bystanders_of_rejection: Vec<Bystander>,
 }
 
 impl Controls {
     /// Also returns the transcript, unless the case takes no recovery path.
     pub fn of(env: Env<'_>, plan: &AttemptPlan) -> (Self, Option<Transcript>) {
-        let (program, other_region) = (env.program, &env.target.describe().identities.other_region);
+        let program = env.program;
+        let other_region = &env.target.describe().identities.other_region;
         let compares_items = program.steps.iter().any(compares_data);
         let has_bystanders =
             compares_items && BYSTANDER_EVENTS.iter().any(|it| program.has_call(it));
@@ -93,11 +97,10 @@ impl Controls {
     }
 
     pub fn after_step(&mut self, step: &Action) {
-        let is_beside_job = &mut self.is_beside_job;
-        *is_beside_job = match step {
-            Action::Call(it) if starts_job(&it.call) => true,
-            Action::Call(it) => *is_beside_job && is_read(&it.call) && it.until.is_none(),
-            step => *is_beside_job && matches!(step, Action::Let(_)),
+        self.is_beside_job = match step {
+            Action::Call(call) if starts_job(&call.call) => true,
+            Action::Call(call) => self.is_beside_job && is_read(&call.call) && call.until.is_none(),
+            step => self.is_beside_job && matches!(step, Action::Let(_)),
         };
     }
 }
@@ -151,15 +154,19 @@ pub(super) async fn before_request(
     for state in others {
         read_in_time(session, state).await;
     }
-    let bystanders = [
-        read_bystanders(session, |it| it.bystanders_of_removal(request)).await,
-        read_bystanders(session, |it| it.bystanders_of_refusal(request)).await,
-    ];
+    let bystanders_of_success =
+        read_bystanders(session, |it| it.bystanders_of_removal(request)).await;
+    let bystanders_of_rejection =
+        read_bystanders(session, |it| it.bystanders_of_refusal(request)).await;
     let now_s = match needs_time {
         true => Some(session.env.service_clock_s().await?),
         false => None,
     };
-    Ok(Some(Before { now_s, bystanders }))
+    Ok(Some(Before {
+        now_s,
+        bystanders_of_success,
+        bystanders_of_rejection,
+    }))
 }
 
 impl Before {
@@ -170,10 +177,9 @@ impl Before {
         answer: &Answer,
     ) {
         if !writes_items(&request.operation) {
-            let [of_success, of_rejection] = self.bystanders;
             session.note(Evidence::Passed(match answer.raw.status {
-                400 => of_rejection,
-                _ => of_success,
+                400 => self.bystanders_of_rejection,
+                _ => self.bystanders_of_success,
             }));
             let call = Box::new((Request::clone(&request), answer.clone()));
             session.note(Evidence::Answered(call, self.now_s));

@@ -50,8 +50,8 @@ pub struct Detours {
     lacks_item: bool,
     /// Whether the service has rejected a consistent Scan or Query, and accepted it without that field.
     omits_consistent_read: bool,
-    /// Whether a request has met a table that calls itself busy, and whether one has waited for it in vain.
     has_met_busy_table: bool,
+    /// Whether a request has waited in vain for a table that calls itself busy.
     stays_busy: bool,
 }
 
@@ -93,13 +93,8 @@ pub async fn past_write(session: &mut Session<'_>, step: &Action, stop: Stop) ->
             let may_follow = session.calls.detours.lacks_item
                 && has_effect
                 && !["PutItem", "BatchWriteItem"].contains(&&*call.call);
-            if !may_follow
-                && session
-                    .calls
-                    .detours
-                    .reported
-                    .insert((call.call.clone(), error))
-            {
+            let reported = &mut session.calls.detours.reported;
+            if !may_follow && reported.insert((call.call.clone(), error)) {
                 session.record_mismatch(findings);
             }
             if has_effect && write_plainly(session, call).await? == Some(false) {
@@ -118,7 +113,7 @@ async fn past_rejected_write(
     stop: Stop,
 ) -> Result<(), Stop> {
     let findings = match &stop {
-        Stop::Fail(it) if session.env.policy().makes_every_check => it,
+        Stop::Fail(findings) if session.env.policy().makes_every_check => findings,
         _ => return Err(stop),
     };
     let is_rejected = |it: &Finding| it.is_wrong_rejection() && is_defect_of_the_write(it, true);
@@ -147,7 +142,7 @@ fn definition_of(session: &Session<'_>, table: &str) -> Option<(String, Value)> 
 
 /// Notes that the last request was a write that got the wrong response.
 pub fn note_misanswered(session: &mut Session<'_>) {
-    if let Some((request, _)) = &session.calls.last_exchange {
+    if let Some(request) = session.calls.last_request() {
         session.note(Evidence::Misanswered(request.clone().into()));
     }
 }
@@ -218,14 +213,16 @@ pub async fn waits_for_busy_table(
         return Ok(false);
     }
     let poll = poll.get_or_insert_with(|| Poll::new(session, BUSY_S_MAX, None));
-    session.calls.detours.stays_busy = !Box::pin(poll.pause(session)).await?;
-    if !session.calls.detours.stays_busy
-        && !std::mem::replace(&mut session.calls.detours.has_met_busy_table, true)
-    {
+    if !Box::pin(poll.pause(session)).await? {
+        session.calls.detours.stays_busy = true;
+        return Ok(false);
+    }
+    if !session.calls.detours.has_met_busy_table {
+        session.calls.detours.has_met_busy_table = true;
         let rejection = Finding::rejection(&request.operation, answer);
         session.record_mismatch(session.of_any_step(&request.operation, rejection));
     }
-    Ok(!session.calls.detours.stays_busy)
+    Ok(true)
 }
 
 /// A story calls GetItem only to learn whether an item is there. If that is rejected, a Scan supplies the response.
@@ -242,14 +239,9 @@ pub async fn past_rejected_lookup(
     let (Some(Value::String(table)), Some(key)) = (input.get("TableName"), input.get("Key")) else {
         return Ok(answer);
     };
-    let (operation, error) = ("GetItem".to_owned(), answer.error().map(str::to_owned));
-    if session
-        .calls
-        .detours
-        .reported
-        .insert((operation.clone(), error))
-    {
-        let finding = Finding::rejection(&operation, &answer);
+    let rejection = (request.operation.clone(), answer.error().map(str::to_owned));
+    if session.calls.detours.reported.insert(rejection) {
+        let finding = Finding::rejection(&request.operation, &answer);
         session.record_mismatch(session.findings(vec![finding]));
     }
     let items = Box::pin(session.scan(table, None)).await?;

@@ -140,16 +140,14 @@ impl<'a> Env<'a> {
 
     /// Waits in short sleeps, and ends the case if the run is interrupted meanwhile.
     pub async fn wait_interruptibly(&self, seconds: f64) -> Result<(), Stop> {
-        let (started, mut left_s) = (Instant::now(), seconds);
+        let started = Instant::now();
+        let mut left_s = seconds;
         // Use a single sleep on a movable clock, when a recorded run is replayed, or when there is no wait limit: a run that estimates
         // costs simulates waits of months, which must not take millions of sleeps.
-        let interval_s = if self.options.wait_s_max.is_finite()
-            && !self.journal.is_replay()
-            && !self.has_movable_clock()
-        {
-            INTERRUPT_CHECK_S
-        } else {
-            seconds
+        let is_real = !self.journal.is_replay() && !self.has_movable_clock();
+        let interval_s = match is_real && self.options.wait_s_max.is_finite() {
+            true => INTERRUPT_CHECK_S,
+            false => seconds,
         };
         while left_s > 0.0 {
             self.check_interrupted()?;

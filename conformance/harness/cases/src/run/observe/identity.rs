@@ -34,11 +34,13 @@ impl Identity {
 /// Binds `${account}`, `${region}` and `${partition}` from `arn`. If there is no ARN and the case uses these variables, a
 /// table is created just to learn its ARN, once per run.
 pub async fn bind_identity(session: &mut Session<'_>, arn: Option<&str>) -> Result<(), Stop> {
-    let (env, names) = (session.env, ["account", "region", "partition"]);
+    let env = session.env;
+    let names = ["account", "region", "partition"];
     let identity = match arn.and_then(Identity::of_arn) {
         Some(identity) => identity,
         None if names.iter().any(|it| env.program.mentions(it)) => {
-            let (known, probe) = (&env.shared().identity, identity_from_probe_table(session));
+            let known = &env.shared().identity;
+            let probe = identity_from_probe_table(session);
             env.journal.shared_input("identity", known, probe).await?
         }
         None => return Ok(()),

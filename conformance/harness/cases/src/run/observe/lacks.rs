@@ -36,6 +36,10 @@ struct ObservedUsage {
     rejected: BTreeMap<String, (Vec<String>, String)>,
 }
 
+fn names_used(request: &Request) -> Vec<String> {
+    capabilities_used(request).map(str::to_owned).collect()
+}
+
 impl UnsupportedCapabilities {
     /// Parses `--lacks`. A name is a feature, a [`Need`], an operation, a request field (`CreateTable.TableClass`), or the
     /// group name or id of one of `cases`.
@@ -122,17 +126,14 @@ impl UnsupportedCapabilities {
     /// Records that the target supports the capabilities that this request uses.
     pub(crate) fn note_accepted(&self, program: &Program, request: &Request) {
         let mut usage = lock(&self.usage);
-        usage
-            .accepted
-            .extend(capabilities_used(request).map(str::to_owned));
+        usage.accepted.extend(names_used(request));
         usage.refusals.note_served(&program.id, request);
     }
 
     /// Records that a request which had to succeed was called not implemented.
     pub(crate) fn note_refused(&self, program: &Program, request: &Request) {
-        lock(&self.usage)
-            .refusals
-            .note_refused(&program.id, request);
+        let mut usage = lock(&self.usage);
+        usage.refusals.note_refused(&program.id, request);
     }
 
     /// The refusals so far of requests that the target has served for another table.
@@ -141,41 +142,32 @@ impl UnsupportedCapabilities {
     }
 
     pub(crate) fn note_unimplemented(&self, request: &Request, answer: &Answer) {
-        let names = capabilities_used(request).map(str::to_owned).collect();
-        lock(&self.usage)
+        let mut usage = lock(&self.usage);
+        usage
             .unimplemented
-            .insert(names, answer.clone());
+            .insert(names_used(request), answer.clone());
     }
 
     /// The response that has called such a request not implemented, unless its operation has ever succeeded.
     pub(crate) fn known_refusal(&self, request: &Request) -> Option<Answer> {
-        let (usage, names) = (
-            lock(&self.usage),
-            Vec::from_iter(capabilities_used(request).map(str::to_owned)),
-        );
-        usage
-            .unimplemented
-            .get(&names)
-            .filter(|_| !usage.accepted.contains(&request.operation))
-            .cloned()
+        let usage = lock(&self.usage);
+        if usage.accepted.contains(&request.operation) {
+            return None;
+        }
+        usage.unimplemented.get(&names_used(request)).cloned()
     }
 
     /// Records the first unexpected rejection in a case, for [`Self::suggestions`].
     pub(crate) fn note_rejected(&self, program: &Program, request: &Request, answer: &Answer) {
         // An error about one resource shows that the request was understood: the target has a defect, and not a gap.
         let endings = ["NotFoundException", "InUseException", "ExistsException"];
-        if answer
-            .error()
-            .is_some_and(|code| endings.iter().any(|it| code.ends_with(it)))
-        {
+        let code = answer.error().unwrap_or_default();
+        if endings.iter().any(|it| code.ends_with(it)) {
             return;
         }
-        let names = capabilities_used(request).map(str::to_owned).collect();
-        let mut usage = lock(&self.usage);
-        usage
-            .rejected
-            .entry(program.id.clone())
-            .or_insert((names, answer.outline()));
+        let rejection = (names_used(request), answer.outline());
+        let rejected = &mut lock(&self.usage).rejected;
+        rejected.entry(program.id.clone()).or_insert(rejection);
     }
 
     /// The reason for an unsupported verdict, if one of these capabilities is declared missing.

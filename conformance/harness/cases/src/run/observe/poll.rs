@@ -1,4 +1,4 @@
-//! Polling with increasing pauses.
+//! Paces a step that repeats a request until the response is right, and says what it means if that never happens.
 //!
 //! Two time limits apply. When the case's own limit (`within_s`) expires, the case fails. The run's limit (`poll_s_max`) may end
 //! the poll sooner, without a verdict. `poll_s_max` defaults to `wait_s_max` (`--max-wait`). If `poll_s_max` is the shorter of
@@ -30,6 +30,8 @@ use crate::verdict::reason::{Reason, ReasonKind};
 
 /// The default first pause, in seconds.
 const FIRST_PAUSE_S: f64 = 0.25;
+/// Each pause is this many times as long as the one before.
+const PAUSE_GROWTH: f64 = 1.5;
 /// The longest pause on a real clock, in seconds.
 const PAUSE_S_MAX: f64 = 5.0;
 /// The longest pause on a simulated clock, in seconds, until [`MOVABLE_CLOCK_PAUSE_SHARE`] gives more.
@@ -165,17 +167,15 @@ impl Poll {
         let can_suspend = session.env.options.keeper.is_some()
             && !session.at.path.is_empty()
             && within_s >= SUSPENDABLE_S_MIN;
-        let next_pause_s = every_s.unwrap_or(FIRST_PAUSE_S);
-        let started = Instant::now();
         Self {
             within_s,
             allowed_s,
             every_s,
-            next_pause_s,
+            next_pause_s: every_s.unwrap_or(FIRST_PAUSE_S),
             elapsed_at_request_s: 0.0,
             earlier_invocations_s,
             can_suspend,
-            started,
+            started: Instant::now(),
             has_movable_clock,
             last_answer: None,
             can_fail: true,
@@ -217,7 +217,7 @@ impl Poll {
     /// Applies when the run's time limit is shorter than the case's. Returns whether to stop now, because the response is final or
     /// no verdict is possible. Extends the poll up to `wait_s_max` if that can produce a verdict.
     fn should_stop_else_extend(&mut self, session: &Session<'_>) -> bool {
-        let Some((request, Some(answer))) = &session.calls.last_exchange else {
+        let Some((request, answer)) = session.calls.last_answered() else {
             return false;
         };
         let wait_s_max = session.env.options.wait_s_max;
@@ -226,17 +226,14 @@ impl Poll {
         let operation = &request.operation;
         if is_pending(operation, answer) || work_in_progress(operation, answer).is_some() {
             self.last_answer = None;
-            let stuck = &session.env.shared().stuck_polls;
+            let stuck_polls = &session.env.shared().stuck_polls;
             if self.elapsed_at_request_s >= extended_s {
-                stuck.fetch_add(1, Ordering::Relaxed);
-            } else if self.can_fail
-                && session
-                    .env
-                    .journal
-                    .input("stuck_polls", stuck.load(Ordering::Relaxed))
-                    < STUCK_POLLS_MAX
-            {
-                self.allowed_s = extended_s;
+                stuck_polls.fetch_add(1, Ordering::Relaxed);
+            } else if self.can_fail {
+                let stuck_count = stuck_polls.load(Ordering::Relaxed);
+                if session.env.journal.input("stuck_polls", stuck_count) < STUCK_POLLS_MAX {
+                    self.allowed_s = extended_s;
+                }
             }
             return false;
         }
@@ -306,8 +303,9 @@ impl Poll {
     }
 
     async fn pause_in_overtime(&mut self, session: &Session<'_>) -> bool {
-        let (journal, last) = (session.env.journal, session.calls.last_exchange.as_ref());
-        let work = last.and_then(|it| work_in_progress(&it.0.operation, it.1.as_ref()?));
+        let journal = session.env.journal;
+        let last = session.calls.last_answered();
+        let work = last.and_then(|(request, answer)| work_in_progress(&request.operation, answer));
         // On a real clock, the run's own limit may have ended the poll.
         let has_time = self.has_movable_clock || !self.is_limited_by_run();
         let is_due = work.is_some() && self.can_fail && !self.is_strict && has_time;
@@ -345,10 +343,8 @@ impl Poll {
             true => Examination::Unknown,
             false => Box::pin(session.examine_work(waited, self.is_answer_final)).await,
         };
-        if journal.flag(
-            "never_ends",
-            matches!(examination, Examination::NeverEnds(_)),
-        ) {
+        let never_ends = matches!(examination, Examination::NeverEnds(_));
+        if journal.flag("never_ends", never_ends) {
             self.is_answer_final = true;
             return false;
         }
@@ -367,22 +363,27 @@ impl Poll {
         false
     }
 
+    /// Pauses in real time, once the case's limit has passed on a movable clock. Returns whether to poll again.
+    async fn pause_in_real_time(&mut self, session: &Session<'_>) -> bool {
+        let journal = session.env.journal;
+        let mut goes_on = false;
+        let mut is_cut_short = false;
+        if session.env.may_need_real_time() && !journal.is_replay() {
+            let start = || RealTime::new(session, self.within_s, self.can_fail);
+            let real_time = self.real_time.get_or_insert_with(start);
+            goes_on = real_time.pause(session).await;
+            let waited = real_time.elapsed();
+            is_cut_short = !goes_on
+                && real_time.is_cut_short(session)
+                && !Box::pin(session.is_stuck(waited)).await;
+        }
+        self.is_answer_final = !journal.flag("is_cut_short", is_cut_short);
+        journal.flag("polls_in_real_time", goes_on)
+    }
+
     async fn pause_within_limit(&mut self, session: &Session<'_>) -> Result<bool, Stop> {
         if self.has_movable_clock && self.elapsed_at_request_s >= self.allowed_s {
-            let journal = session.env.journal;
-            let (mut goes_on, mut is_cut_short) = (false, false);
-            if session.env.may_need_real_time() && !journal.is_replay() {
-                let real_time = self
-                    .real_time
-                    .get_or_insert_with(|| RealTime::new(session, self.within_s, self.can_fail));
-                goes_on = real_time.pause(session).await;
-                let waited = real_time.elapsed();
-                is_cut_short = !goes_on
-                    && real_time.is_cut_short(session)
-                    && !Box::pin(session.is_stuck(waited)).await;
-            }
-            self.is_answer_final = !journal.flag("is_cut_short", is_cut_short);
-            return Ok(journal.flag("polls_in_real_time", goes_on));
+            return Ok(self.pause_in_real_time(session).await);
         }
         let is_bounded_by_the_run = !self.has_movable_clock
             && self.within_s - self.earlier_invocations_s > session.env.options.poll_s_max();
@@ -416,7 +417,7 @@ impl Poll {
                 true => MOVABLE_CLOCK_PAUSE_S_MAX.max(self.elapsed_s() * MOVABLE_CLOCK_PAUSE_SHARE),
                 false => PAUSE_S_MAX,
             };
-            self.next_pause_s = (self.next_pause_s * 1.5).min(pause_s_max);
+            self.next_pause_s = (self.next_pause_s * PAUSE_GROWTH).min(pause_s_max);
         }
         Ok(true)
     }

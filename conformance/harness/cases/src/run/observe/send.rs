@@ -14,7 +14,7 @@ use super::faults::job_arn;
 use super::overtime::work_in_progress;
 use super::propagation;
 use super::session::Session;
-use crate::finding::{Finding, Got, Place, StepId, Wanted, reads_items};
+use crate::finding::{Finding, Findings, Got, Place, StepId, Wanted, reads_items};
 use crate::journal::wire::{Received, RecordedRequest};
 use crate::journal::{Call, Fact, Sender, Stop, Weight};
 use crate::json::{Json, body_of};
@@ -32,6 +32,18 @@ const ERROR_BYTES_MAX: usize = 1024;
 
 /// What to do about a request that the guard has stopped.
 const OWN_RESOURCES_ONLY: &str = "A case may change only what it creates: use a table of `tables`, or a name that starts with the variable `case`";
+
+/// Says whether a step expects a response.
+type Expects<'a> = &'a (dyn Fn(&Answer) -> bool + Sync);
+
+/// The responses with HTTP 5xx after which one request was sent again.
+#[derive(Default)]
+struct ServerErrors {
+    /// The last one with HTTP 500.
+    retried: Option<Findings>,
+    /// The last one, if the request is a write that is not idempotent: it may have taken effect.
+    ambiguous_write: Option<AmbiguousWrite>,
+}
 
 /// Whether too many restores, exports, imports or table operations are running in the account.
 fn is_concurrency_quota_error(answer: &Answer) -> bool {
@@ -77,10 +89,8 @@ impl Session<'_> {
     pub async fn exchange(
         &mut self,
         request: &Request,
-        written: Option<&(dyn Fn(&Answer) -> bool + Sync)>,
+        written: Option<Expects<'_>>,
     ) -> Result<Answer, Stop> {
-        let is_repeatable = is_repeatable(request, written.is_none());
-        let expected = |answer: &Answer| written.is_some_and(|it| it(answer));
         self.env.check_interrupted()?;
         let awaited_since = self.calls.awaited_since(request);
         self.env.check_wait(awaited_since)?;
@@ -92,10 +102,8 @@ impl Session<'_> {
             written.is_some() && self.calls.fault.is_some_and(|it| it.shutdown().is_some());
         let before = before_request(self, request).await?;
         save_before_sending(self.env, &self.resources.prefix, request)?;
-        let (is_of_step, shared) = (
-            self.observers.controls.aside.is_none(),
-            Arc::new(request.clone()),
-        );
+        let is_of_step = self.observers.controls.aside.is_none();
+        let shared = Arc::new(request.clone());
         if is_of_step {
             self.note(Fact::Requested(shared.clone()));
         }
@@ -106,21 +114,62 @@ impl Session<'_> {
             (None, _) => {}
         }
 
-        let (mut quota_waited_s, mut busy_poll) = (0.0, None);
+        let mut errors = ServerErrors::default();
+        let answer = self
+            .send_with_retries(request, written, &mut errors)
+            .await?;
+        if let (Some(shadow), Some(step)) = (&mut self.observers.shadow, step) {
+            let found = Box::pin(shadow.compare(self.env, step, request, &answer)).await;
+            self.note_fields(&request.operation, found);
+        }
+        self.resources.jobs.note(self.env, request, &answer);
+        let work = work_in_progress(&request.operation, &answer);
+        self.calls.awaited = work.map(|_| (shared.clone(), awaited_since));
+        if is_of_step {
+            self.note_response(request, &answer);
+        }
+        if let Some(before) = before {
+            before.note(self, shared, &answer);
+        }
+        if is_interrupted {
+            Box::pin(super::faults::end_states_at_restart(self)).await?;
+        }
+        // An HTTP 500 that a retry gets past fails no case. But a change may have it where its baseline never does.
+        if let Some(error) = errors.retried.filter(|_| answer.raw.status < 500) {
+            self.note(Fact::Wrong(Weight::BesideBaseline, error));
+        }
+        if let Some(write) = errors.ambiguous_write {
+            self.delete_duplicate_backups(request, &answer).await;
+            if answer.raw.status < 500 {
+                self.attempt.ambiguous_write.get_or_insert(write);
+            }
+        }
+        if answer.is_throttle() && !written.is_some_and(|expects| expects(&answer)) {
+            return Err(self.give_up(answer.outline()));
+        }
+        Ok(answer)
+    }
+
+    /// Repeats a request while its response is a passing error that the case does not expect. Returns the last response.
+    async fn send_with_retries(
+        &mut self,
+        request: &Request,
+        written: Option<Expects<'_>>,
+        errors: &mut ServerErrors,
+    ) -> Result<Answer, Stop> {
+        let expected = |answer: &Answer| written.is_some_and(|expects| expects(answer));
+        let is_own = written.is_none();
+        let mut quota_waited_s = 0.0;
+        let mut busy_poll = None;
         let mut backoff = self.env.options.backoff();
-        // The last 5xx response to a non-idempotent write, which may have taken effect.
-        let mut server_error = None;
-        let mut retried_error = None;
         let mut may_wait_a_minute = is_limited_per_minute(&request.operation);
-        let answer = loop {
+        loop {
             let further_count = self.calls.meanwhile.planned_count();
-            self.calls
-                .pacer
-                .pace(self.env, request, further_count)
-                .await?;
-            let answer = match self.calls.fault.take_if(|_| written.is_some()) {
+            let pacer = &mut self.calls.pacer;
+            pacer.pace(self.env, request, further_count).await?;
+            let answer = match self.calls.fault.take_if(|_| !is_own) {
                 Some(fault) => super::faults::deliver(self, fault, request).await?,
-                None => self.send_once(request, written.is_none()).await?,
+                None => self.send_once(request, is_own).await?,
             };
             if !(answer.is_throttle() && expected(&answer))
                 && let Some(throttle) = self.calls.pacer.note(self.env, request, &answer)
@@ -130,7 +179,7 @@ impl Session<'_> {
                 self.record_mismatch(self.findings(vec![throttle]).in_step(&step));
             }
             if answer.is_ok() || expected(&answer) {
-                break answer;
+                return Ok(answer);
             }
             if waits_for_busy_table(self, request, &answer, &mut busy_poll).await? {
                 continue;
@@ -154,67 +203,50 @@ impl Session<'_> {
             if answer.is_throttle() && std::mem::take(&mut may_wait_a_minute) {
                 self.env.wait_interruptibly(60.0).await?;
             }
-            let retries = backoff.retries(self.env.target, &answer).await;
-            if !retries? {
-                break answer;
+            if !backoff.retries(self.env.target, &answer).await? {
+                return Ok(answer);
             }
-            let error =
-                |wanted| Finding::new(Place::Status, Wanted::words(wanted), (&answer).into());
-            if answer.raw.status == 500 && self.observers.controls.aside.is_none() {
-                let error = error("its regular response");
-                retried_error = Some(self.of_any_step(&request.operation, error));
-            }
-            if answer.raw.status >= 500 && !is_repeatable {
-                let mut failure = self.findings(vec![error("no server error")]);
-                self.observers.output.show(self.env, &self.at, &mut failure);
-                server_error = Some(AmbiguousWrite {
-                    path: self.at.path.clone(),
-                    failure,
-                    status: answer.raw.status,
-                });
-            }
-        };
-        if let (Some(shadow), Some(step)) = (&mut self.observers.shadow, step) {
-            let found = Box::pin(shadow.compare(self.env, step, request, &answer)).await;
-            self.note_fields(&request.operation, found);
+            self.note_server_error(request, is_own, &answer, errors);
         }
-        self.resources.jobs.note(self.env, request, &answer);
-        let work = work_in_progress(&request.operation, &answer);
-        self.calls.awaited = work.map(|_| (shared.clone(), awaited_since));
-        if is_of_step {
-            self.calls.passed_over.note(request, &answer);
-            let job = job_arn(&answer).and_then(Value::as_str).map(str::to_owned);
-            let error = match answer.error() {
-                None if !answer.is_ok() => Some(format!("HTTP {}", answer.raw.status)),
-                error => error.map(str::to_owned),
-            };
-            let message = error.as_ref().and(answer.message()).map(str::to_owned);
-            self.note(Fact::Responded {
-                error,
-                message,
-                job,
+    }
+
+    /// Adds a response that is about to be retried to `errors`, if it has HTTP 5xx.
+    fn note_server_error(
+        &mut self,
+        request: &Request,
+        is_own: bool,
+        answer: &Answer,
+        errors: &mut ServerErrors,
+    ) {
+        let error = |wanted| Finding::new(Place::Status, Wanted::words(wanted), answer.into());
+        if answer.raw.status == 500 && self.observers.controls.aside.is_none() {
+            let error = error("its regular response");
+            errors.retried = Some(self.of_any_step(&request.operation, error));
+        }
+        if answer.raw.status >= 500 && !is_repeatable(request, is_own) {
+            let mut failure = self.findings(vec![error("no server error")]);
+            self.observers.output.show(self.env, &self.at, &mut failure);
+            errors.ambiguous_write = Some(AmbiguousWrite {
+                path: self.at.path.clone(),
+                failure,
+                status: answer.raw.status,
             });
         }
-        if let Some(before) = before {
-            before.note(self, shared, &answer);
-        }
-        if is_interrupted {
-            Box::pin(super::faults::end_states_at_restart(self)).await?;
-        }
-        // An HTTP 500 that a retry gets past fails no case. But a change may have it where its baseline never does.
-        if let Some(error) = retried_error.filter(|_| answer.raw.status < 500) {
-            self.note(Fact::Wrong(Weight::BesideBaseline, error));
-        }
-        if let Some(write) = server_error {
-            self.delete_duplicate_backups(request, &answer).await;
-            if answer.raw.status < 500 {
-                self.attempt.ambiguous_write.get_or_insert(write);
-            }
-        }
-        if answer.is_throttle() && !expected(&answer) {
-            return Err(self.give_up(answer.outline()));
-        }
-        Ok(answer)
+    }
+
+    fn note_response(&mut self, request: &Request, answer: &Answer) {
+        self.calls.passed_over.note(request, answer);
+        let job = job_arn(answer).and_then(Value::as_str).map(str::to_owned);
+        let error = match answer.error() {
+            None if !answer.is_ok() => Some(format!("HTTP {}", answer.raw.status)),
+            error => error.map(str::to_owned),
+        };
+        let message = error.as_ref().and(answer.message()).map(str::to_owned);
+        self.note(Fact::Responded {
+            error,
+            message,
+            job,
+        });
     }
 
     async fn send_once(&mut self, request: &Request, is_own: bool) -> Result<Answer, Stop> {
@@ -228,12 +260,13 @@ impl Session<'_> {
             let answer = raw.clone().map(Received::of).map_err(Into::into);
             Box::new((RecordedRequest::of(request), answer))
         };
+        let is_of_step = self.observers.controls.aside.is_none();
         self.note(Fact::Call(Call {
-            sender: self
-                .observers
-                .controls
-                .aside
-                .map_or(Sender::Step, |_| Sender::Control),
+            sender: if is_of_step {
+                Sender::Step
+            } else {
+                Sender::Control
+            },
             operation: request.operation.clone(),
             is_ok: raw.as_ref().is_ok_and(|it| it.status == 200),
             wire: self.env.journal.is_recorded().then(wire),
@@ -260,7 +293,7 @@ impl Session<'_> {
             json: answer.json.as_ref().filter(|_| !is_read).cloned(),
         };
         self.calls.last_exchange = Some((request.clone(), Some(last_answer)));
-        if self.observers.controls.aside.is_none() {
+        if is_of_step {
             for breach in self.observers.relations.judge(request, &answer) {
                 let findings = self.of_any_step(&request.operation, breach);
                 self.note(Fact::Wrong(Weight::Relation, findings));
@@ -271,10 +304,8 @@ impl Session<'_> {
 
             if propagation::starts_delay(&request.operation) {
                 let now_s = self.env.clock_s().await?;
-                self.resources
-                    .timed
-                    .last_success_s
-                    .insert(request.operation.clone(), now_s);
+                let last_success_s = &mut self.resources.timed.last_success_s;
+                last_success_s.insert(request.operation.clone(), now_s);
             }
         }
         Ok(answer)

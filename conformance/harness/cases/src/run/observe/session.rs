@@ -59,7 +59,8 @@ impl<'a> Session<'a> {
     }
 
     pub fn note(&mut self, fact: impl Into<Fact>) {
-        let (step, fact) = (self.at.id(), fact.into());
+        let step = self.at.id();
+        let fact = fact.into();
         self.observers.follow(&step, &fact);
         self.env.journal.current().note(step, fact);
     }
@@ -115,20 +116,21 @@ impl<'a> Session<'a> {
     /// These findings at the current step, with the last request and its response.
     pub fn findings(&self, findings: Vec<Finding>) -> Findings {
         let mut findings = Findings(findings).in_step(&self.at.id());
+        let Some(request) = self.calls.last_request() else {
+            return findings;
+        };
         let answer = self.calls.last_answer();
-        let mut all = findings.0.iter();
-        let failure = all.find_map(|it| insight::of_failure(it, answer?));
-        if let Some((first, (request, answer))) = findings
+        let insight = findings
             .0
-            .first_mut()
-            .zip(self.calls.last_exchange.as_ref())
-        {
+            .iter()
+            .find_map(|it| insight::of_failure(it, answer?));
+        if let Some(first) = findings.0.first_mut() {
             let body = shortened(&String::from_utf8_lossy(&request.body), DISPLAYED_CHARS_MAX);
             // The last request has nothing to do with files.
-            let is_of_files = answer.as_ref().and_then(Assembled::of) == Some(Assembled::Files);
+            let is_of_files = answer.and_then(Assembled::of) == Some(Assembled::Files);
             first.request = (!is_of_files).then(|| format!("{} {body}", request.operation));
-            first.response = answer.as_ref().map(assembled::shown);
-            first.insight = first.insight.take().or(failure);
+            first.response = answer.map(assembled::shown);
+            first.insight = first.insight.take().or(insight);
         }
         findings
     }
@@ -168,10 +170,8 @@ impl<'a> Session<'a> {
 
     /// A failure of the current step as a whole. Expectations hold a checksum of both phrases if the step compares items.
     pub fn fail_with(&self, expected: &str, got: &str) -> Stop {
-        let (wanted, got) = (
-            Wanted::Phrase(expected.to_owned()),
-            Got::Phrase(got.to_owned()),
-        );
+        let wanted = Wanted::Phrase(expected.to_owned());
+        let got = Got::Phrase(got.to_owned());
         self.fail(vec![Finding::at("", wanted, got)])
     }
 

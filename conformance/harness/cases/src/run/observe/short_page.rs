@@ -45,7 +45,8 @@ pub async fn fill_page(
     let Some(mut page) = ShortPage::of(request, &first) else {
         return Ok(first);
     };
-    let (program, journal) = (session.env.program, session.env.journal);
+    let program = session.env.program;
+    let journal = session.env.journal;
     let is_under_test = program.clauses.iter().any(|it| it == FULL_PAGES_CLAUSE);
     if !journal.does(Added::FILLED_PAGES, !is_under_test) {
         return Ok(first);

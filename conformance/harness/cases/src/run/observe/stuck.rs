@@ -96,7 +96,8 @@ fn plainest_case(operation: &str) -> Option<Case> {
 impl Jobs {
     /// Notes the job that a call has started, or how long one has taken that it shows to have ended.
     pub(super) fn note(&mut self, env: Env<'_>, request: &Request, answer: &Answer) {
-        let (operation, program) = (request.operation.as_str(), env.program);
+        let operation = request.operation.as_str();
+        let program = env.program;
         if !answer.is_ok() || !env.may_need_real_time() {
             return;
         }

@@ -1,4 +1,6 @@
-//! Makes the [twins](crate::transcript::twin) and the other stand-ins of a case, and repeats reads on them.
+//! Finds out whether a wrong read of a restored or imported table is the fault of that recovery.
+//!
+//! The read is repeated on a *stand-in*: a table that was filled by ordinary writes. One kind is the [twin](crate::transcript::twin).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,31 +58,27 @@ async fn name_of_twin(session: &mut Session<'_>, twin: Twin) -> Option<String> {
     let name = next_twin_name(session);
     let recipe = session.transcript()?.recipe(twin, &name)?;
     fill(session, &name, twin.state, recipe).await?;
-    session
-        .observers
-        .controls
-        .twins
-        .names
-        .insert(twin, name.clone());
+    let twins = &mut session.observers.controls.twins;
+    twins.names.insert(twin, name.clone());
     Some(name)
 }
 
 fn next_twin_name(session: &mut Session<'_>) -> String {
-    session.observers.controls.twins.count += 1;
-    format!(
-        "{}-live-{}",
-        session.resources.prefix, session.observers.controls.twins.count
-    )
+    let twins = &mut session.observers.controls.twins;
+    twins.count += 1;
+    format!("{}-live-{}", session.resources.prefix, twins.count)
 }
 
 /// Creates and fills a table like that of `state`.
 async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: Recipe) -> Option<()> {
-    let transcript = session.transcript();
-    let table = transcript
-        .filter(|_| session.observers.controls.can_read)?
-        .table(state)?;
-    let (mut definition, key_names) = (table.definition.clone()?, table.key_names());
-    (definition.as_object_mut()?).insert("TableName".to_owned(), json!(name));
+    if !session.observers.controls.can_read {
+        return None;
+    }
+    let table = session.transcript()?.table(state)?;
+    let key_names = table.key_names();
+    let mut definition = table.definition.clone()?;
+    let fields = definition.as_object_mut()?;
+    fields.insert("TableName".to_owned(), json!(name));
     create_table(session, &definition).await.ok()?;
     let active = wait_for_table_status(session, name, "ACTIVE", TABLE_WITHIN_S);
     active.await.ok()?;
@@ -102,12 +100,8 @@ async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: Recip
         if !are_equal(start.item(item).flatten(), Some(item))
             && !try_write(session, put_item(name, item)).await.ok()?
         {
-            session
-                .observers
-                .controls
-                .twins
-                .incomplete
-                .insert(name.to_owned());
+            let twins = &mut session.observers.controls.twins;
+            twins.incomplete.insert(name.to_owned());
         }
     }
     for event in recipe.history {
@@ -142,12 +136,14 @@ pub async fn next_stand_in(
     repeated: &mut Repeated<'_>,
     more_items: &[Value],
 ) -> Option<(StandIn, String)> {
-    let state = repeated
-        .state
-        .filter(|_| session.observers.controls.can_read)?;
+    if !session.observers.controls.can_read {
+        return None;
+    }
+    let state = repeated.state?;
     while let Some(stand_in) = repeated.next_stand_in() {
         let transcript = session.transcript()?;
-        let (copy, source) = (transcript.table(state)?, transcript.source_of(state)?);
+        let copy = transcript.table(state)?;
+        let source = transcript.source_of(state)?;
         let name = match (stand_in, source.states.as_slice()) {
             (StandIn::Source, [original]) if transcript.write_count(state) == 0 => {
                 let original = transcript.readable(*original).filter(|it| {
@@ -160,13 +156,13 @@ pub async fn next_stand_in(
             (StandIn::Source, _) => None,
             (StandIn::Twin, _) => name_of_twin(session, transcript.twin_of(state)).await,
             (StandIn::Refilled, _) => {
-                let (caller, copy) = (copy.caller, copy.name.clone());
-                let mut items = read_control(session, caller, &copy, state, true).await?;
+                let copy_name = copy.name.clone();
+                let caller = copy.caller;
+                let mut items = read_control(session, caller, &copy_name, state, true).await?;
                 items.add(more_items.to_vec(), true);
-                let (name, items) = (next_twin_name(session), items.items().cloned().collect());
-                fill(session, &name, state, Recipe::of(items))
-                    .await
-                    .map(|()| name)
+                let name = next_twin_name(session);
+                let recipe = Recipe::of(items.items().cloned().collect());
+                fill(session, &name, state, recipe).await.map(|()| name)
             }
         };
         if let Some(name) = name {
@@ -193,8 +189,8 @@ pub async fn repeat_read(session: &mut Session<'_>, step: &Action, findings: &mu
     let mut repeated = Repeated::new(state, &found, |it| it.found == FoundItem::Failure);
     let was = session.step_aside(Caller::Own);
     while let Some((stand_in, live)) = next_stand_in(session, &mut repeated, &[]).await {
-        let names = [name.as_deref().unwrap_or_default(), &live];
-        if let Some(live) = findings_on(session, step, names).await {
+        let copy = name.as_deref().unwrap_or_default();
+        if let Some(live) = findings_on(session, step, copy, &live).await {
             repeated.note(stand_in, &compared(&live));
         }
     }
@@ -205,11 +201,12 @@ pub async fn repeat_read(session: &mut Session<'_>, step: &Action, findings: &mu
     }
 }
 
-/// The findings of a step that reads the second table in place of the first.
+/// The findings of a step that reads the table `live` in place of `copy`.
 async fn findings_on(
     session: &mut Session<'_>,
     step: &Action,
-    [copy, live]: [&str; 2],
+    copy: &str,
+    live: &str,
 ) -> Option<Findings> {
     let outcome = match step.clone() {
         Action::Call(mut step) if step.raw.is_none() => {

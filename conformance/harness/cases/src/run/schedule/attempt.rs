@@ -118,8 +118,12 @@ pub async fn run(
         env.service
     };
     let env = Env { target, ..env };
-    let (program, journal, mut leftovers) = (env.program, env.journal, Vec::new());
-    let (mut attempts, mut took_s) = (0, 0.0);
+    let Env {
+        program, journal, ..
+    } = env;
+    let mut leftovers = Vec::new();
+    let mut attempts = 0;
+    let mut took_s = 0.0;
     loop {
         let number = number + attempts * CASE_NUMBER_STRIDE;
         let run = run_attempt(env, number, journal.input("plan", plan)).await;
@@ -137,7 +141,8 @@ pub async fn run(
                 plan = next
             }
             _ => {
-                (run.leftovers, run.took_s) = (leftovers, took_s);
+                run.leftovers = leftovers;
+                run.took_s = took_s;
                 return Ok(run);
             }
         }
@@ -151,6 +156,18 @@ fn may_be_chance(run: &CaseResult) -> bool {
     let mut insights = of_paths.filter_map(|it| it.insight.as_ref()).peekable();
     insights.peek().is_some()
         && insights.all(|it| matches!(it, Insight::Story { names_cause, .. } if !names_cause))
+}
+
+/// Whether the `later` findings have all wrong items of an `earlier` one, at the same step and place.
+fn is_repeated(earlier: &Finding, Findings(later): &Findings) -> bool {
+    let is_alike = |it: &&Finding| it.step == earlier.step && it.place == earlier.place;
+    let items = later.iter().filter(is_alike).flat_map(|it| &it.items);
+    let checksums = BTreeSet::from_iter(items.map(|it| it.checksum));
+    let has_all_items = earlier
+        .items
+        .iter()
+        .all(|it| checksums.contains(&it.checksum));
+    later.iter().any(|it| is_alike(&it)) && has_all_items
 }
 
 /// The reason of a case whose wrong items have not come again.
@@ -174,21 +191,11 @@ impl Attempt {
     pub fn with_unrepeated(&self, journal: &JournalWriter, run: CaseResult) -> CaseResult {
         let mut all = run.failure.clone().unwrap_or_default();
         let mut findings = self.plan.wrong_items.clone();
-        findings.retain(|earlier| {
-            let alike = all
-                .0
-                .iter()
-                .filter(|it| (&it.step, &it.place) == (&earlier.step, &earlier.place));
-            let items =
-                BTreeSet::from_iter(alike.clone().flat_map(|it| &it.items).map(|it| it.checksum));
-            alike.count() == 0 || earlier.items.iter().any(|it| !items.contains(&it.checksum))
-        });
+        findings.retain(|earlier| !is_repeated(earlier, &all));
         if !journal.flag("has_unrepeated", !findings.is_empty()) {
             return run;
         }
-        let findings = journal
-            .input("unrepeated", Unrepeated { findings })
-            .findings;
+        let Unrepeated { findings } = journal.input("unrepeated", Unrepeated { findings });
         // An attempt that has ended before the comparison says nothing about it.
         let was_compared = findings
             .iter()
@@ -202,66 +209,72 @@ impl Attempt {
         &mut self,
         env: Env<'_>,
         can_read_controls: bool,
-        mut run: CaseResult,
+        run: CaseResult,
     ) -> CaseResult {
         if matches!(run.verdict, Verdict::Pass | Verdict::Unspecified)
             || env.options.is_interrupted()
         {
             return run;
         }
+        if let Some(write) = self.ambiguous_write.take() {
+            return self.conclude_after(write, env.program, run);
+        }
+        let duration_check = self.next_duration_check.take();
+        if (duration_check.is_some() || self.has_mixed_exports) && !run.has_wrong_items() {
+            self.next_plan = Some(AttemptPlan {
+                server_error_streak: None,
+                duration_check,
+                ..self.plan.clone()
+            });
+            return run;
+        }
+        let may_add_controls =
+            !self.plan.reads_bulk_controls && can_read_controls && !env.policy().spares_blame;
+        let lacks_controls = env.program.has_bulk_data() && run.lacks_controls();
+        let needs_repetition = env.policy().repeats_unexplained_loss && may_be_chance(&run);
+        if may_add_controls && (lacks_controls || needs_repetition) {
+            let findings = run.failure.iter().flat_map(Findings::counted);
+            let wrong_items = findings.filter(|it| it.shows_wrong_items());
+            self.next_plan = Some(AttemptPlan {
+                reads_bulk_controls: true,
+                wrong_items: wrong_items.cloned().collect(),
+                ..self.plan.clone()
+            });
+        }
+        run
+    }
 
-        let Some(AmbiguousWrite {
+    /// The result of an attempt that has not passed, and in which a `write` may have been applied twice.
+    fn conclude_after(
+        &mut self,
+        write: AmbiguousWrite,
+        program: &Program,
+        mut run: CaseResult,
+    ) -> CaseResult {
+        let AmbiguousWrite {
             path,
             failure,
             status,
-        }) = self.ambiguous_write.take()
-        else {
-            let duration_check = self.next_duration_check.take();
-            if (duration_check.is_some() || self.has_mixed_exports) && !run.has_wrong_items() {
-                self.next_plan = Some(AttemptPlan {
-                    server_error_streak: None,
-                    duration_check,
-                    ..self.plan.clone()
-                });
-            } else if !self.plan.reads_bulk_controls
-                && can_read_controls
-                && !env.policy().spares_blame
-                && ((env.program.has_bulk_data() && run.lacks_controls())
-                    || (env.policy().repeats_unexplained_loss && may_be_chance(&run)))
-            {
-                let findings = run.failure.iter().flat_map(Findings::counted);
-                self.next_plan = Some(AttemptPlan {
-                    reads_bulk_controls: true,
-                    wrong_items: findings
-                        .filter(|it| it.shows_wrong_items())
-                        .cloned()
-                        .collect(),
-                    ..self.plan.clone()
-                });
-            }
-            return run;
-        };
+        } = write;
+        let index = path.first().copied();
         let consecutive_500s = match &self.plan.server_error_streak {
             Some((previous_path, count)) if *previous_path == path => count + 1,
             _ => 1,
         };
 
         if consecutive_500s >= STRIKES_MAX && status == 500 {
-            let failure = failure_up_to_step(env.program, path.first().copied(), failure, &mut run);
+            let failure = failure_up_to_step(program, index, failure, &mut run);
             return run.failed(failure, None);
         }
         let reason = format!(
             "a write may have been applied twice, so that nothing after it is judged: {}",
             crate::words::summary(&failure)
         );
-        let step = failure
-            .first()
-            .map(|it| it.step.clone())
-            .unwrap_or_default();
+        let step = failure.first().map(|it| it.step.clone());
+        let step = step.unwrap_or_default();
         let end = Kind::EarlyEnd(Verdict::Indeterminate);
         let early_end = Findings(vec![Finding::unchecked(step, end, reason.clone())]);
-        let before_write =
-            failure_up_to_step(env.program, path.first().copied(), early_end, &mut run);
+        let before_write = failure_up_to_step(program, index, early_end, &mut run);
         if before_write.has_wrong_items() {
             return CaseResult {
                 failure: Some(before_write),

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use lookback_client::{Need, Target};
+use lookback_launch::started::Outage;
 
 use super::attempt::{self, AttemptPlan};
 use super::outage::{PROCESS_ENDED, Watch};
@@ -52,7 +53,10 @@ pub async fn run_attempt(
     number: usize,
     plan: AttemptPlan,
 ) -> Result<(CaseResult, Option<AttemptPlan>), TargetLost> {
-    let (program, options, started) = (env.program, env.options, Instant::now());
+    let Env {
+        program, options, ..
+    } = env;
+    let started = Instant::now();
     let timed = |run| CaseResult {
         took_s: (started.elapsed().as_secs_f64() * 1000.0).round() / 1000.0,
         ..run
@@ -68,22 +72,22 @@ pub async fn run_attempt(
     let watch = Watch::begin(env);
     let process_ended = || Err(Stop::Indeterminate(PROCESS_ENDED.into()));
     let outcome = match store.and_then(|store| Some((store, store.waiting(&program.id)?))) {
-        None => (watch
-            .over(Box::pin(prepare_and_run_steps(&mut session)))
-            .await)
-            .unwrap_or_else(process_ended),
+        None => {
+            let steps = Box::pin(prepare_and_run_steps(&mut session));
+            watch.over(steps).await.unwrap_or_else(process_ended)
+        }
         Some((store, suspended)) => {
-            // The tuple holds the resource name prefix, the created resources and the saved state.
-            let waiting = suspended.2.clone();
+            let (_, _, waiting) = &suspended;
+            let pending = suspend::pending(&program.id, waiting);
             match suspend::resume(&mut session, store, suspended).await {
                 Ok(Some(())) => run_remaining_steps(&mut session).await,
                 // The case is not due yet.
-                Ok(None) => return Ok((timed(suspend::pending(&program.id, &waiting)), None)),
+                Ok(None) => return Ok((timed(pending), None)),
                 Err(stop) => Err(stop),
             }
         }
     };
-    let mut outage = Box::pin(watch.after_steps(&session, &outcome)).await;
+    let outage = Box::pin(watch.after_steps(&session, &outcome)).await;
     let outcome = match (outcome, store) {
         _ if outage.is_some() => process_ended(),
         (Err(Stop::TargetLost(why)), _) => return Err(TargetLost(why)),
@@ -97,59 +101,63 @@ pub async fn run_attempt(
             }
         }
         (Err(Stop::Fail(mut failure)), _) => {
-            session
-                .observers
-                .output
-                .show(env, &session.at, &mut failure);
+            let output = &mut session.observers.output;
+            output.show(env, &session.at, &mut failure);
             Err(Stop::Fail(failure))
         }
         (outcome, _) => outcome,
     };
     session.note(Fact::Omitted(session.resources.omitted_indexes.features()));
     session.note(Fact::Ended(outcome));
-    let (run, attempt) = (
-        timed(env.journal.current().result(program)),
-        &mut session.attempt,
-    );
+    let run = timed(env.journal.current().result(program));
+    Ok(Box::pin(finish_attempt(session, watch, outage, run)).await)
+}
+
+/// Completes the result of an attempt whose steps have ended, and cleans up. `outage` says at which step the service went down.
+async fn finish_attempt(
+    mut session: Session<'_>,
+    watch: Watch<'_>,
+    mut outage: Option<(Outage, StepId)>,
+    run: CaseResult,
+) -> (CaseResult, Option<AttemptPlan>) {
+    let env = session.env;
+    let attempt = &mut session.attempt;
     let mut run = match outage {
         Some(_) => run,
         None => attempt.conclude(env, session.observers.controls.can_read, run),
     };
-    let keeps_variables = options.policy.keeps_variables && run.trail.calls.is_complete;
+    let keeps_variables = env.policy().keeps_variables && run.trail.calls.is_complete;
     run.trail.variables = keeps_variables.then(|| session.bindings.values().clone());
     run.trail.was_restarted = env
         .instance
-        .is_some_and(|it| it.was_restarted() || program.has_restarts());
-    let (mut run, next_plan) = (
-        attempt.with_unrepeated(env.journal, run),
-        attempt.next_plan.take(),
-    );
+        .is_some_and(|it| it.was_restarted() || env.program.has_restarts());
+    let mut run = attempt.with_unrepeated(env.journal, run);
+    let next_plan = attempt.next_plan.take();
     env.journal.note(Fact::CleanUp);
     if env.journal.is_replay() {
-        return Ok((run, None));
+        return (run, None);
     }
     if outage.is_none() {
         let cleaned_up = Box::pin(save_verdict_and_clean_up(session, run.clone()));
-        match watch.over(env.slot.lend_if_slow(cleaned_up)).await {
-            Some(run) => return Ok((run, next_plan)),
-            None => {
-                outage = watch
-                    .outage()
-                    .map(|it| (it, StepId::of_any_call("steps/any", "clean-up")))
-            }
+        if let Some(run) = watch.over(env.slot.lend_if_slow(cleaned_up)).await {
+            return (run, next_plan);
         }
+        let step = StepId::of_any_call("steps/any", "clean-up");
+        outage = watch.outage().map(|it| (it, step));
     }
     if let Some((outage, step)) = outage {
         watch.note(&mut run, outage, &step);
     }
-    Ok((run, None))
+    (run, None)
 }
 
 /// Deletes the case's resources. With `--resume`, the verdict is saved first, because it may have taken days to reach, and a
 /// case that can be resumed again keeps its resources.
 async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseResult) -> CaseResult {
-    let (env, id) = (session.env, &session.env.program.id);
-    let (target, options) = (env.target, env.options);
+    let Env {
+        target, options, ..
+    } = session.env;
+    let id = &session.env.program.id;
     let Some(store) = options.keeper.as_deref() else {
         let leftovers = clean_up(session.resources.created, target, options).await;
         return CaseResult { leftovers, ..run };
@@ -216,11 +224,8 @@ async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
 /// The reason why the target cannot run the case, if that is known without a request.
 fn unmet_requirement(target: &dyn Target, program: &Program, options: &Options) -> Option<Reason> {
     let description = target.describe();
-    if let Some(need) = program
-        .needs
-        .iter()
-        .find(|need| description.lacks.contains(need))
-    {
+    let is_lacking = |need: &&Need| description.lacks.contains(need);
+    if let Some(need) = program.needs.iter().find(is_lacking) {
         return Some(match need {
             Need::MovableClock => Prerequisite::MovableClock.reason(),
             Need::TwoAccounts => Prerequisite::TwoAccounts.reason(),

@@ -55,7 +55,7 @@ impl<'a> Watch<'a> {
         outcome: &Result<(), Stop>,
     ) -> Option<(Outage, StepId)> {
         let (instance, count) = self.instance?;
-        let is_recent = |it: &&(Instant, StepId)| it.0.elapsed() < 2 * AFTERMATH;
+        let is_recent = |(at, _): &&(Instant, StepId)| at.elapsed() < 2 * AFTERMATH;
         let cut = session.calls.last_cut.as_ref().filter(is_recent);
         if let Some((at, _)) = cut {
             tokio::time::sleep(AFTERMATH.saturating_sub(at.elapsed())).await;
@@ -66,11 +66,11 @@ impl<'a> Watch<'a> {
             }
             _ => instance.outage_after(count),
         }?;
-        let cut = cut.filter(|_| outage.kind == OutageKind::Crash);
-        Some((
-            outage,
-            cut.map_or_else(|| session.at.id(), |it| it.1.clone()),
-        ))
+        let step = match cut {
+            Some((_, step)) if outage.kind == OutageKind::Crash => step.clone(),
+            _ => session.at.id(),
+        };
+        Some((outage, step))
     }
 
     pub fn outage(self) -> Option<Outage> {

@@ -1,4 +1,4 @@
-//! Beside a baseline: what a request has destroyed that had to be rejected and was not.
+//! Looks at what a request has destroyed that had to be rejected and was not. This serves the comparison of two builds.
 //!
 //! HTTP 500 and success are equally wrong responses to it, so only its effect tells two such builds apart.
 
@@ -20,20 +20,28 @@ use crate::transcript::twin::names_table;
 use crate::transcript::writes::writes_items;
 use crate::verdict::trail::Subject;
 
-/// For each deletion: the operation that takes the same request, where that reports the status, and what is deleted.
-const DELETIONS: [(&str, &str, &str, &str); 2] = [
-    (
-        "DeleteTable",
-        "DescribeTable",
-        "/Table/TableStatus",
-        "the table",
-    ),
-    (
-        "DeleteBackup",
-        "DescribeBackup",
-        "/BackupDescription/BackupDetails/BackupStatus",
-        "the backup",
-    ),
+/// How to see whether a deletion has happened.
+struct Deletion {
+    operation: &'static str,
+    /// The operation that describes the resource, and takes the same request.
+    described_by: &'static str,
+    status_pointer: &'static str,
+    noun: &'static str,
+}
+
+const DELETIONS: [Deletion; 2] = [
+    Deletion {
+        operation: "DeleteTable",
+        described_by: "DescribeTable",
+        status_pointer: "/Table/TableStatus",
+        noun: "the table",
+    },
+    Deletion {
+        operation: "DeleteBackup",
+        described_by: "DescribeBackup",
+        status_pointer: "/BackupDescription/BackupDetails/BackupStatus",
+        noun: "the backup",
+    },
 ];
 
 /// The names and the items of the tables that a request names.
@@ -44,16 +52,16 @@ pub(super) fn can_watch(program: &Program, step: &Action) -> bool {
     let Action::Call(call) = step else {
         return false;
     };
-    let is_harmful = call
-        .expect
-        .as_ref()
-        .is_some_and(|it| match call.call.as_str() {
-            "CreateTable" | "ImportTable" => it.allows_error("ResourceInUseException"),
-            operation => {
-                it.allows_error("TableAlreadyExistsException")
-                    || (writes_items(operation) && it.wants_error())
-            }
-        });
+    let Some(expectation) = &call.expect else {
+        return false;
+    };
+    let is_harmful = match call.call.as_str() {
+        "CreateTable" | "ImportTable" => expectation.allows_error("ResourceInUseException"),
+        operation => {
+            expectation.allows_error("TableAlreadyExistsException")
+                || (writes_items(operation) && expectation.wants_error())
+        }
+    };
     is_harmful && call.raw.is_none() && call.caller.is_none() && !program.has_generated_data()
 }
 
@@ -69,10 +77,8 @@ pub(super) async fn tables_before(session: &mut Session<'_>, step: &Action) -> O
         return None;
     }
     let request = Request::of(&call.call, &session.bindings.value(&call.input).ok()?);
-    let (created, mut tables) = (
-        CreatedResources::of(&session.resources.created),
-        Tables::new(),
-    );
+    let created = CreatedResources::of(&session.resources.created);
+    let mut tables = Tables::new();
     for (caller, table) in created.tables() {
         if caller == Caller::Own && names_table(&request, table) {
             let was = session.step_aside(Caller::Own);
@@ -90,7 +96,8 @@ pub(super) async fn look_and_undo(
     step: &Action,
     before: Option<Tables>,
 ) -> bool {
-    let (was, mut results) = (session.step_aside(Caller::Own), Vec::new());
+    let was = session.step_aside(Caller::Own);
+    let mut results = Vec::new();
     let is_undone = Box::pin(look(session, step, before, &mut results)).await;
     session.step_back(was);
     results.into_iter().for_each(|it| note(session, it));
@@ -107,15 +114,16 @@ async fn look(
     let Action::Call(call) = step else {
         return false;
     };
-    if let Some((_, operation, pointer, noun)) = DELETIONS.iter().find(|it| it.0 == call.call)
+    if let Some(deletion) = DELETIONS.iter().find(|it| it.operation == call.call)
         && session.env.policy().makes_every_check
         && let Ok(input) = session.bindings.value(&call.input)
-        && let Ok(answer) = session.call(operation, &input).await
+        && let Ok(answer) = session.call(deletion.described_by, &input).await
     {
-        let is_deleted = matches!(answer.text(pointer), Some("DELETING" | "DELETED"));
+        let status = answer.text(deletion.status_pointer);
+        let is_deleted = matches!(status, Some("DELETING" | "DELETED"));
         let is_gone = is_not_found(&answer) || is_deleted;
         if is_gone || answer.is_ok() {
-            results.push(is_gone.then(|| (*noun).to_owned()));
+            results.push(is_gone.then(|| deletion.noun.to_owned()));
         }
     }
     let mut is_undone = before.is_some() && writes_items(&call.call);

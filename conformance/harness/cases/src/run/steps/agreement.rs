@@ -30,10 +30,7 @@ pub(super) async fn check_agreement(
     table: &str,
     index: Option<&str>,
 ) -> Result<(), Stop> {
-    let transcript = session.transcript();
-    let Some(state) = transcript.and_then(|it| it.state_of(table)) else {
-        return Err(keys_are_unknown());
-    };
+    let state = session.state_of(table).ok_or_else(keys_are_unknown)?;
     let within_s = session.limit(&step.within_s, INDEX_WITHIN_S).await?;
     let compared = compare_with_scan(session, table, state, index, within_s).await?;
     if compared.wrongs.is_empty() {
@@ -41,7 +38,8 @@ pub(super) async fn check_agreement(
     }
     // A stand-in may rightly have other items, so it is compared with itself too.
     let mut repeated = Repeated::new(Some(state), std::slice::from_ref(&compared), |_| true);
-    let (was, mut live_disagrees) = (session.step_aside(Caller::Own), false);
+    let was = session.step_aside(Caller::Own);
+    let mut live_disagrees = false;
     while let Some((stand_in, live)) = next_stand_in(session, &mut repeated, &[]).await {
         if let Ok(live) = compare_with_scan(session, &live, state, index, within_s).await {
             live_disagrees |= !live.wrongs.is_empty();
@@ -51,11 +49,10 @@ pub(super) async fn check_agreement(
     session.step_back(was);
     let mut blames = repeated.blames(session.transcript()).concat();
     // It may lack the very items that would have shown the same defect.
-    for blamed in blames
-        .iter_mut()
-        .filter(|it| live_disagrees && **it == Blamed::Step)
-    {
-        *blamed = Blamed::Unjudged;
+    for blamed in &mut blames {
+        if live_disagrees && *blamed == Blamed::Step {
+            *blamed = Blamed::Unjudged;
+        }
     }
     let read = index.map_or("GetItem".to_owned(), |it| format!("the index {it}"));
     let subject = step.note.as_deref().unwrap_or("the table");
@@ -85,19 +82,16 @@ async fn compare_with_scan(
         }
         scanned => scanned?,
     };
-    let transcript = session.transcript();
-    let known = transcript.and_then(|it| Some((it, it.table(state)?)));
-    let (transcript, known) = known.ok_or_else(keys_are_unknown)?;
+    let transcript = session.transcript().ok_or_else(keys_are_unknown)?;
+    let known = transcript.table(state).ok_or_else(keys_are_unknown)?;
     let exactly = |items: Vec<Value>| ListedItems {
         are: items.into(),
         contain: Value::Null,
         lack: Value::Null,
     };
     if let Some(name) = index {
-        let entries = known
-            .definition
-            .as_ref()
-            .and_then(|it| agreement::entries(it, name, &scanned));
+        let definition = known.definition.as_ref().ok_or_else(keys_are_unknown)?;
+        let entries = agreement::entries(definition, name, &scanned);
         let expected = exactly(entries.ok_or_else(keys_are_unknown)?);
         return compare_listed(session, table, index, &expected, within_s).await;
     }

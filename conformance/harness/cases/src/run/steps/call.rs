@@ -22,6 +22,7 @@ use crate::run::observe::session::Session;
 use crate::run::observe::short_page::{
     FULL_PAGE_TRIES, fill_page, is_about_page_size, lacks_only_capacity,
 };
+use crate::run::observe::throttling::is_caused_by_job;
 use crate::run::observe::transient::{
     TransientStatus, ignoring_backup_progress, run_control_attempt, verify_status_held,
 };
@@ -37,11 +38,8 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
     }
     let request = build_request(session, step).await?;
     separate_export(session, &request).await?;
-    let transient = session
-        .attempt
-        .transient_status
-        .take()
-        .map(|it| it.before_step(step));
+    let transient = session.attempt.transient_status.take();
+    let transient = transient.map(|it| it.before_step(step));
     let is_sighting = transient.is_none() && TransientStatus::is_sighted_by(step);
     let is_sighting = session.env.journal.does(Added::SIGHTED_STATUS, is_sighting);
     let sent_at_s = match TransientStatus::may_be_triggered_by(&request) || is_sighting {
@@ -80,12 +78,11 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
         session.observe(&answer);
     }
     // A fixed scenario is about items, and leaves the filters of a listing to other cases.
-    let exchange = session
-        .calls
-        .last_exchange
-        .as_ref()
-        .filter(|_| session.env.program.takes_detours);
-    let answer = exchange.and_then(requested_backups).unwrap_or(answer);
+    let requested = match &session.calls.last_exchange {
+        Some(exchange) if session.env.program.takes_detours => requested_backups(exchange),
+        _ => None,
+    };
+    let answer = requested.unwrap_or(answer);
     session.bind(&step.bind, &answer, step.observe)
 }
 
@@ -97,18 +94,18 @@ async fn send_step_request(
     expectation: &Expectation,
 ) -> Result<Answer, Stop> {
     let program = session.env.program;
-    let is_expected = |answer: &Answer| match answer.is_throttle()
-        || answer.error() == Some("LimitExceededException")
-    {
-        true if crate::run::observe::throttling::is_caused_by_job(program, request, answer) => true,
-        // A step that expects a cancelled transaction means another reason.
-        true if answer.is_throttled_transaction() => false,
-        true => answer
+    let is_expected = |answer: &Answer| {
+        let is_limit = answer.is_throttle() || answer.error() == Some("LimitExceededException");
+        if !is_limit {
+            return answer.is_server_error() && response::findings(expectation, answer).is_empty();
+        }
+        let is_allowed = answer
             .error()
-            .is_some_and(|error| expectation.allows_error(error)),
-        false => answer.is_server_error() && response::findings(expectation, answer).is_empty(),
+            .is_some_and(|it| expectation.allows_error(it));
+        // A step that expects a cancelled transaction means another reason than a throttle.
+        is_caused_by_job(program, request, answer)
+            || (is_allowed && !answer.is_throttled_transaction())
     };
-
     let mut answer = session.exchange(request, Some(&is_expected)).await?;
     if !is_about_page_size(step) {
         let answer = past_rejected_lookup(session, request, answer).await?;
@@ -173,9 +170,8 @@ async fn call_once(
         stop_after_early_expiry(session, request, &answer).await?;
         // The mismatch may only mean that the short-lived status ended before the request arrived, so check that. A
         // persistent HTTP 500 needs no check: it is a failure whatever the resource's status is.
-        if let Some(transient) = unverified_status
-            .take()
-            .filter(|_| !answer.is_server_error())
+        if let Some(transient) = unverified_status.take()
+            && !answer.is_server_error()
         {
             verify_status_held(session, transient, step, request, &answer).await?;
         }
@@ -247,13 +243,12 @@ async fn poll_until(
             if !answer.is_ok() && !expectation.wants_error() {
                 session.env.note_rejected(request, &answer);
             }
-            return Err(match timed_out {
-                Stop::Fail(_) => unmet_expectation(session, step, &answer, differences),
-                Stop::Indeterminate(_) if cannot_fail => {
-                    unmet_expectation(session, step, &answer, differences)
-                }
-                other_stop => other_stop,
-            });
+            let is_unmet = matches!(timed_out, Stop::Fail(_))
+                || (cannot_fail && matches!(timed_out, Stop::Indeterminate(_)));
+            if is_unmet {
+                return Err(unmet_expectation(session, step, &answer, differences));
+            }
+            return Err(timed_out);
         }
     }
 }

@@ -76,10 +76,9 @@ impl Timed {
             true => WINDOW_EXTENSION_S_MAX,
             false => WINDOW_EXTENSION_S_MAX.min(env.options.wait_s_max),
         };
-        while let Some(latest_s) = self
-            .latest_restorable_s(env)
-            .await
-            .filter(|it| *it < goal_s && left_s > 0.0)
+        while let Some(latest_s) = self.latest_restorable_s(env).await
+            && latest_s < goal_s
+            && left_s > 0.0
         {
             let pause_s = (goal_s - latest_s).max(WINDOW_MARGIN_S).min(left_s);
             env.wait_interruptibly(pause_s).await?;
@@ -92,10 +91,8 @@ impl Timed {
     pub async fn has_no_lag(&self, env: Env<'_>) -> Result<bool, Stop> {
         let started_s = env.service_clock_s().await?;
         env.wait_without_slot(NO_LAG_WAIT_S).await?;
-        Ok(self
-            .latest_restorable_s(env)
-            .await
-            .is_some_and(|it| it >= started_s + NO_LAG_WAIT_S / 2.0))
+        let latest_s = self.latest_restorable_s(env).await;
+        Ok(latest_s.is_some_and(|it| it >= started_s + NO_LAG_WAIT_S / 2.0))
     }
 
     /// The earliest of the latest restorable times that the service reports for the case's tables.
@@ -182,54 +179,49 @@ pub struct ExpirySeen {
 
 /// Lets the part of a long wait pass after which items should have expired, and waits for that. Returns the seconds left.
 pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64, Stop> {
-    let journal = session.env.journal;
-    let transcript = session
-        .transcript()
-        .filter(|_| seconds >= EXPIRY_WAIT_S_MIN);
-    let ended = transcript.map(|it| it.states_ended_by_expiry());
-    end_states(session, ended.unwrap_or_default(), true).await?;
-    if !journal.flag(
-        "awaits_expiry",
-        seconds >= EXPIRY_WAIT_S_MIN && session.resources.timed.may_see_expiry(session.env),
-    ) {
+    let env = session.env;
+    let journal = env.journal;
+    let is_long = seconds >= EXPIRY_WAIT_S_MIN;
+    if is_long && let Some(transcript) = session.transcript() {
+        let ended = transcript.states_ended_by_expiry();
+        end_states(session, ended, true).await?;
+    }
+    let awaits_expiry = is_long && session.resources.timed.may_see_expiry(env);
+    if !journal.flag("awaits_expiry", awaits_expiry) {
         return Ok(seconds);
     }
-    session.env.sleep(seconds - AFTER_EXPIRY_S).await?;
-    let skips_timer = journal.flag("awaits_no_timer", session.env.policy().skips_real_timers);
+    env.sleep(seconds - AFTER_EXPIRY_S).await?;
+    let skips_timer = journal.flag("awaits_no_timer", env.policy().skips_real_timers);
     let limit_s = if skips_timer {
         SMOKE_EXPIRY_WAIT_S
     } else {
         f64::INFINITY
     };
-    let (mut wait, mut has_waited) = (
-        session.resources.timed.real_wait(session.env, limit_s),
-        false,
-    );
+    let mut wait = session.resources.timed.real_wait(env, limit_s);
+    let mut has_waited = false;
     while has_overdue_item(session).await? {
-        session.env.check_interrupted()?;
-        session.env.release_slot_after(&wait);
+        env.check_interrupted()?;
+        env.release_slot_after(&wait);
         let goes_on = !journal.is_replay()
-            && session.resources.timed.may_see_expiry(session.env)
-            && wait.pause(session.env.target).await.is_ok();
+            && session.resources.timed.may_see_expiry(env)
+            && wait.pause(env.target).await.is_ok();
         if !journal.flag("awaits_expiry", goes_on) {
             if skips_timer {
                 let why = "expired items are still there; --profile quick waits a minute for their deletion";
                 return Err(Stop::StatusMissed(ReasonKind::TimerNotAwaited.because(why)));
             }
-            if journal.flag(
-                "lacks_time_for_expiry",
-                session.resources.timed.lacks_time_for_expiry(session.env),
-            ) {
+            let lacks_time = session.resources.timed.lacks_time_for_expiry(env);
+            if journal.flag("lacks_time_for_expiry", lacks_time) {
                 let why = ": expired items are still there, and a real timer may need a minute; raise --max-wait";
                 return Err(Stop::Indeterminate(ReasonKind::RunTimeLimit.because(why)));
             }
-            session.env.shared().expiry.time_out.get_or_init(|| ());
+            env.shared().expiry.time_out.get_or_init(|| ());
             return Ok(AFTER_EXPIRY_S);
         }
         has_waited = true;
     }
     if has_waited {
-        session.env.shared().expiry.deletion.get_or_init(|| ());
+        env.shared().expiry.deletion.get_or_init(|| ());
     }
     Ok(AFTER_EXPIRY_S)
 }

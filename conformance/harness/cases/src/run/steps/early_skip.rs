@@ -20,7 +20,8 @@ const RECOVERY_OPERATIONS: [&str; 6] = [
 
 /// Ends the case as it would end before its first comparison of items, if that is known.
 pub(super) fn skip_if_unsupported(session: &mut Session<'_>) -> Result<(), Stop> {
-    let (program, shared) = (session.env.program, session.env.shared());
+    let program = session.env.program;
+    let shared = session.env.shared();
     if !session.env.policy().makes_every_check || !program.has_generated_data() {
         return Ok(());
     }

@@ -66,7 +66,8 @@ async fn expires_elsewhere(session: &Session<'_>) -> bool {
         stops_at: None,
         ..session.env.options.clone()
     };
-    let (journal, control) = (JournalWriter::default(), control.program());
+    let journal = JournalWriter::default();
+    let control = control.program();
     let run = Box::pin(run_alone(
         session.env.service,
         control,

@@ -200,7 +200,8 @@ async fn compare_listed_export(
 async fn add_encryption(session: &Session<'_>, document: &mut Value) -> Result<(), Stop> {
     let s3 = session.env.buckets()?;
     let text = |at| document.text(at).unwrap_or_default();
-    let (bucket, folder) = (text("/description/S3Bucket"), text("/folder"));
+    let bucket = text("/description/S3Bucket");
+    let folder = text("/folder");
     let data_keys = document.list("data").iter().filter_map(|it| it.text("key"));
     let manifests = ["summary", "files"].map(|name| format!("{folder}manifest-{name}.json"));
     let mut kinds = BTreeSet::new();

@@ -44,11 +44,13 @@ pub(super) async fn read_export(
     content: &mut ExportContent,
 ) -> Result<Value, Stop> {
     let destination = Destination::of(description);
-    let (id, root) = (export_id(arn), destination.root.as_str());
+    let id = export_id(arn);
+    let root = destination.root.as_str();
     let folder = format!("{root}{id}/");
     let listed = list_destination(session, &destination).await?;
     let manifest_folder = folder_of_manifests(session, description, &folder, &listed);
-    let (bucket, mut inconsistencies) = (&destination.bucket, Inconsistencies::default());
+    let bucket = &destination.bucket;
+    let mut inconsistencies = Inconsistencies::default();
     let mut manifests = [("manifest-summary", None), ("manifest-files", None)];
     for (name, text) in &mut manifests {
         let key = |ending| format!("{manifest_folder}{name}.{ending}");

@@ -60,7 +60,8 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
         // With the expected entries beside its items, a copy passes on nothing but further ones.
         let found = std::slice::from_ref(&compared);
         let mut repeated = Repeated::new(state, found, |it| it.mismatch != Mismatch::Extra);
-        let (was, indexed) = (session.step_aside(Caller::Own), items.to_vec());
+        let was = session.step_aside(Caller::Own);
+        let indexed = items.to_vec();
         while let Some((stand_in, live)) = next_stand_in(session, &mut repeated, &indexed).await {
             if let Ok(live) = compare_listed(session, &live, index, &expected, within_s).await {
                 repeated.note(stand_in, &[live]);
@@ -69,7 +70,8 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
         session.step_back(was);
         repeated.blames(session.transcript()).concat()
     };
-    let (note, list) = (step.note.as_deref(), step.are.as_deref());
+    let note = step.note.as_deref();
+    let list = step.are.as_deref();
     let insight = insight::of_fixed_scenario(note, list, &compared, &blames);
     let findings = blame::findings(session.at.id(), &compared, &blames, insight);
     Err(session.fail(findings))

@@ -26,7 +26,8 @@ pub async fn handle_step_failure(
     mut failure: Findings,
     before: Option<aftermath::Tables>,
 ) -> Result<(), Stop> {
-    let (program, index) = (session.env.program, session.at.index());
+    let program = session.env.program;
+    let index = session.at.index();
     repeat_read(session, step, &mut failure).await;
     crate::blame::name_path(program, index.unwrap_or(0), step, &mut failure);
     // A case whose right response is unknown does not continue after a mismatch.
@@ -39,9 +40,8 @@ pub async fn handle_step_failure(
     explain_by_import(session, step, &mut failure).await;
     // A step that lacks a value from an earlier, failed step is skipped instead of failing too.
     let missing = session.at.missing_variable.take();
-    if missing
-        .iter()
-        .any(|it| session.env.journal.current().is_unbound(it))
+    if let Some(name) = &missing
+        && session.env.journal.current().is_unbound(name)
     {
         return skip_dependent_step(session, step);
     }
@@ -65,11 +65,8 @@ pub async fn handle_step_failure(
         session.note_checked();
     }
     if continues {
-        let requested = session
-            .calls
-            .last_exchange
-            .as_ref()
-            .and_then(requested_backups);
+        let exchange = session.calls.last_exchange.as_ref();
+        let requested = exchange.and_then(requested_backups);
         bind_usable_values(session, step, requested.or(answer).as_ref(), &mut failure);
     }
     session.record_mismatch(failure);

@@ -142,7 +142,8 @@ async fn wait_for_backups(session: &mut Session<'_>, name: &str) -> Result<(), S
     }
     let mut poll =
         Poll::new(session, BACKUPS_AVAILABLE_WITHIN_S, None).without_failure_on_timeout();
-    let (journal, skips) = (session.env.journal, &session.env.shared().skips_backup_wait);
+    let journal = session.env.journal;
+    let skips = &session.env.shared().skips_backup_wait;
     while !journal.input("skips_backup_wait", skips.load(Ordering::Relaxed)) {
         let answer = session.send(request.clone()).await?;
         let status = answer.text("/ContinuousBackupsDescription/ContinuousBackupsStatus");

@@ -49,63 +49,66 @@ pub fn run_steps<'s>(
                 session.at.leave();
                 continue;
             }
-            session.at.begin(step);
-            if !step.writes_items() {
-                session.note(Evidence::Held);
-            }
-            let description = match step {
-                Action::Wait(WaitStep { why: Some(why), .. }) => {
-                    format!("{} ({why})", session.at.label)
-                }
-                Action::Round(_) => "generated writes".to_owned(),
-                _ => session.at.label.clone(),
-            };
-            let (shared, id) = (session.env.shared(), &session.env.program.id);
-            lock(&shared.current_steps).insert(id.clone(), (Instant::now(), description));
             let remaining = steps.get(index..).unwrap_or_default();
-            before_step(session, remaining).await;
-            session
-                .calls
-                .meanwhile
-                .plan(session.env, &session.at, &session.bindings, remaining);
-            let before = aftermath::tables_before(session, step).await;
-            session.observers.output.skip_before(
-                session.env,
-                step,
-                session.observers.controls.is_beside_job,
-            );
-            session.calls.fault = step.call().and_then(|it| it.fault);
-            let outcome = run_step(session, step).await;
-            session.observers.controls.after_step(step);
-            lock(&shared.current_steps).remove(id);
-            note_outcome(session, &outcome);
-            judge_passed_over(session, &outcome);
-            if session.env.policy().makes_every_check {
-                note_job(session, step);
-            }
-            let outcome = match outcome {
-                Err(stop) => {
-                    let outcome = past_write(session, step, stop.clone()).await;
-                    if let (Ok(()), Stop::Fail(findings)) = (&outcome, stop) {
-                        session.note(Fact::Wrong(Weight::BesideBaseline, findings));
-                    }
-                    outcome
-                }
-                done => done,
-            };
-            match outcome {
-                Err(Stop::Fail(findings)) => {
-                    Box::pin(handle_step_failure(session, step, findings, before)).await?
-                }
-                outcome => outcome?,
-            }
-            if step.writes_items() {
-                session.observers.output.skip(session.env);
-            }
+            run_and_judge(session, step, remaining).await?;
             session.at.leave();
         }
         Ok(())
     })
+}
+
+/// Runs `step`, the first of the `remaining` ones, and notes its outcome. Returns `Ok` if the case can go on.
+async fn run_and_judge(
+    session: &mut Session<'_>,
+    step: &Action,
+    remaining: &[Action],
+) -> Result<(), Stop> {
+    let env = session.env;
+    session.at.begin(step);
+    if !step.writes_items() {
+        session.note(Evidence::Held);
+    }
+    let description = match step {
+        Action::Wait(WaitStep { why: Some(why), .. }) => format!("{} ({why})", session.at.label),
+        Action::Round(_) => "generated writes".to_owned(),
+        _ => session.at.label.clone(),
+    };
+    let current_steps = &env.shared().current_steps;
+    lock(current_steps).insert(env.program.id.clone(), (Instant::now(), description));
+    before_step(session, remaining).await;
+    let meanwhile = &mut session.calls.meanwhile;
+    meanwhile.plan(env, &session.at, &session.bindings, remaining);
+    let before = aftermath::tables_before(session, step).await;
+    let is_beside_job = session.observers.controls.is_beside_job;
+    let output = &mut session.observers.output;
+    output.skip_before(env, step, is_beside_job);
+    session.calls.fault = step.call().and_then(|it| it.fault);
+
+    let mut outcome = run_step(session, step).await;
+
+    session.observers.controls.after_step(step);
+    lock(current_steps).remove(&env.program.id);
+    note_outcome(session, &outcome);
+    judge_passed_over(session, &outcome);
+    if env.policy().makes_every_check {
+        note_job(session, step);
+    }
+    if let Err(stop) = outcome {
+        outcome = past_write(session, step, stop.clone()).await;
+        if let (Ok(()), Stop::Fail(findings)) = (&outcome, stop) {
+            session.note(Fact::Wrong(Weight::BesideBaseline, findings));
+        }
+    }
+    match outcome {
+        Err(Stop::Fail(findings)) => {
+            Box::pin(handle_step_failure(session, step, findings, before)).await?
+        }
+        outcome => outcome?,
+    }
+    if step.writes_items() {
+        session.observers.output.skip(env);
+    }
+    Ok(())
 }
 
 async fn run_step(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> {

@@ -56,7 +56,8 @@ pub fn save_before_sending(env: Env<'_>, prefix: &str, request: &Request) -> Res
 
 /// Saves a failure to the state file at once, so that it counts even if this run of the case never ends.
 pub fn save_failure(session: &Session<'_>, failure: &Findings) {
-    let (env, program) = (session.env, session.env.program);
+    let env = session.env;
+    let program = session.env.program;
     let Some(store) = &env.options.keeper else {
         return;
     };

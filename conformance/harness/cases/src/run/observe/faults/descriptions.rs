@@ -151,7 +151,8 @@ fn difference<'v>(
 /// Records each description that has changed. The case goes on.
 pub async fn compare(session: &mut Session<'_>, before: Vec<KeptDescription>) -> Result<(), Stop> {
     for description in before {
-        let (request, old) = (description.request, description.content);
+        let request = description.request;
+        let old = description.content;
         let answer = session.send(request.clone()).await?;
         let harm = |field: &str| Harm::ChangedDescription {
             position: description.position,

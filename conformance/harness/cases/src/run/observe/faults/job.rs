@@ -55,7 +55,8 @@ pub async fn interrupt(
     shutdown: Shutdown,
     request: &Request,
 ) -> Result<Answer, Stop> {
-    let (operation, mut input) = (request.operation.as_str(), body_of(request));
+    let operation = request.operation.as_str();
+    let mut input = body_of(request);
     let table = input.text(created_table_pointer(operation).unwrap_or("TableName"));
     let table = table.unwrap_or_default().to_owned();
     let mut tables = active_tables(session).await?;
@@ -113,7 +114,8 @@ async fn await_progress(session: &mut Session<'_>, describe: &Request) -> Result
         _ => None,
     });
     let wanted = line_counts.max().map_or(0, items_before_restart) as u64;
-    let (started, is_remote) = (Instant::now(), session.env.target.describe().http);
+    let started = Instant::now();
+    let is_remote = session.env.target.describe().http;
     while wanted > 0 && is_remote && started.elapsed() < PROGRESS_WAIT_MAX {
         let answer = session.send(describe.clone()).await?;
         let count = answer.at("/ImportTableDescription/ProcessedItemCount");

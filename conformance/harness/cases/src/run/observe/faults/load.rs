@@ -42,7 +42,8 @@ fn item(definition: &Value, number: usize) -> Value {
         .list("AttributeDefinitions")
         .iter()
         .filter_map(|it| {
-            let (kind, text) = (it.text("AttributeType")?, number.to_string());
+            let kind = it.text("AttributeType")?;
+            let text = number.to_string();
             let text = if kind == "B" {
                 STANDARD.encode(text)
             } else {
@@ -59,7 +60,8 @@ pub async fn write_until_stopped(
     load: &Load,
 ) -> Result<LoadWrites, Stop> {
     let (Load::PutItem(table) | Load::TransactWriteItems(table)) = load;
-    let (table, env) = (session.text(table).await?, session.env);
+    let table = session.text(table).await?;
+    let env = session.env;
     let described = (session.call("DescribeTable", &json!({ "TableName": table }))).await?;
     let Some(definition) = described.at("/Table").cloned() else {
         return Err(session.give_up(format!("the table of the load: {}", described.outline())));
@@ -126,10 +128,8 @@ pub async fn check(session: &mut Session<'_>, written: &LoadWrites) -> Result<()
         let Some(expected) = entries(definition, index, &items) else {
             return Err(session.give_up(format!("DescribeTable does not define the index {index}")));
         };
-        let (expected, mut poll) = (
-            by_value(&expected),
-            Poll::new(session, INDEX_WITHIN_S, None),
-        );
+        let expected = by_value(&expected);
+        let mut poll = Poll::new(session, INDEX_WITHIN_S, None);
         loop {
             let found = session.scan(table, Some(index)).await?;
             let Some((has_extra, wanted, got)) = harm_to_index(&expected, &by_value(&found)) else {

@@ -207,7 +207,8 @@ impl Load<'_, '_> {
     async fn delete_backups(&mut self) -> Result<(), Stop> {
         let calls = vec!["DeleteBackup"; rate_of("DeleteBackup")];
         self.waits_in_real_time = false;
-        let (mut pause_s, mut patience_s) = (PAUSE_FACTOR, CREATING_S_MAX);
+        let mut pause_s = PAUSE_FACTOR;
+        let mut patience_s = CREATING_S_MAX;
         while self.session.env.has_movable_clock() && !self.backups.is_empty() && patience_s > 0.0 {
             self.pause(pause_s).await?;
             let count_before = self.backups.len();
@@ -286,13 +287,15 @@ impl Load<'_, '_> {
 
     /// One call at a time keeps to one connection, for which alone DynamoDB was recorded to enforce the limit.
     async fn burst(&mut self) -> Result<Burst, Stop> {
-        let (env, rate) = (self.session.env, rate_of(BURST_OPERATION));
+        let env = self.session.env;
+        let rate = rate_of(BURST_OPERATION);
         if self.session.calls.pacer.runs_alone {
             self.pause(QUIET_S).await?;
         }
         let request = Request::of(BURST_OPERATION, &self.input);
         let started = Moment::now(env).await?;
-        let (mut early, mut late) = (Tally::default(), Tally::default());
+        let mut early = Tally::default();
+        let mut late = Tally::default();
         for number in 0..BURST_S * rate {
             for (operation, answer) in self.send_together(&[BURST_OPERATION]).await? {
                 self.session.check_supported(&request, &answer)?;
@@ -347,7 +350,8 @@ impl Load<'_, '_> {
 
     /// `None` for DeleteBackup while there is nothing to delete.
     fn request(&mut self, operation: &str) -> Option<Request> {
-        let (table, arn) = (self.input.at("TableName"), self.input.at("BackupArn"));
+        let table = self.input.at("TableName");
+        let arn = self.input.at("BackupArn");
         let input = match operation {
             "CreateBackup" => {
                 self.created_count += 1;

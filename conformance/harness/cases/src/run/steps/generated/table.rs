@@ -43,10 +43,8 @@ pub async fn check_table(
 ) -> Result<(), Stop> {
     let expected: TableData = resolve(session, reference).await?;
     let dataset = dataset_of(session, &expected.data)?;
-    let (schema, mut contents) = (
-        &dataset.schema(),
-        session.resources.datasets.contents(&dataset),
-    );
+    let schema = &dataset.schema();
+    let mut contents = session.resources.datasets.contents(&dataset);
     if let Some(oldest) = &expected.or_since {
         // Each item may have any version since the dataset state `oldest`. A first Scan shows which versions the table has,
         // and all further reads have to agree with it.
