@@ -41,14 +41,18 @@ impl CreatedResources {
     /// Enters the resources into a ledger.
     pub(crate) fn added_to(&self, mut ledger: Ledger) -> Ledger {
         let saved = self.clone();
-        let tables = saved.tables.into_iter();
-        let backups = saved.backups.into_iter();
-        tables
-            .map(|(caller, name)| Resource::Table(caller, name))
-            .chain(backups.map(|(caller, arn)| Resource::Backup(caller, arn)))
-            .chain(saved.buckets.into_iter().map(Resource::Bucket))
-            .chain(saved.nameless.into_iter().map(Resource::NamelessTable))
-            .for_each(|resource| ledger.adopt(resource));
+        for (caller, name) in saved.tables {
+            ledger.adopt(Resource::Table(caller, name));
+        }
+        for (caller, arn) in saved.backups {
+            ledger.adopt(Resource::Backup(caller, arn));
+        }
+        for name in saved.buckets {
+            ledger.adopt(Resource::Bucket(name));
+        }
+        for caller in saved.nameless {
+            ledger.adopt(Resource::NamelessTable(caller));
+        }
         ledger
     }
 
@@ -68,17 +72,14 @@ impl CreatedResources {
     /// tables with a name of Lookback's are considered: another name may have had an earlier table, whose backups survive it.
     pub async fn find_backups(&mut self, target: &dyn Target) {
         let mut ledger = self.added_to(Ledger::default());
-        for (caller, table) in self
-            .tables()
-            .filter(|(_, table)| table.starts_with(lookback_account::names::PREFIX))
-        {
+        let is_own = |name: &str| name.starts_with(lookback_account::names::PREFIX);
+        let backoff = Backoff::default();
+        for (caller, table) in self.tables().filter(|(_, name)| is_own(name)) {
             let owner = Ledger::new(table);
-            let backoff = Backoff::default();
             let found = owner.find_backups(target, caller, table, &backoff).await;
-            found
-                .into_iter()
-                .flatten()
-                .for_each(|backup| ledger.adopt(backup));
+            for backup in found.into_iter().flatten() {
+                ledger.adopt(backup);
+            }
         }
         *self = Self::of(&ledger);
     }
@@ -90,14 +91,9 @@ impl CreatedResources {
                 status: 200,
                 ..RawAnswer::default()
             };
-            self.note_answer(request, &Answer::new(success));
+            let mut ledger = self.added_to(Ledger::default());
+            ledger.note(request, Some(&Answer::new(success)));
+            *self = Self::of(&ledger);
         }
-    }
-
-    /// Tracks the resources that a request has created or deleted, according to its response.
-    pub(crate) fn note_answer(&mut self, request: &Request, answer: &Answer) {
-        let mut ledger = self.added_to(Ledger::default());
-        ledger.note(request, Some(answer));
-        *self = Self::of(&ledger);
     }
 }

@@ -11,8 +11,12 @@ use crate::corpus::Corpus;
 use crate::finding::{Blamed, Finding, Findings, Got, StepId, StepKind, Wanted};
 use crate::resume::ResumeStore;
 use crate::resume::file::StateFile;
-use crate::resume::state::{ExistingTable, Stage, State};
+use crate::resume::state::{Entry, ExistingTable, Stage, State};
 use crate::run::{CaseResult, Options, format_timestamp, is_gone};
+
+fn write_error(why: String) -> CommandError {
+    CommandError(format!("--resume {why}"))
+}
 
 /// Reads a state file for `lookback sweep`, which deletes leftover resources. The returned [`StateFile`] holds the lock.
 ///
@@ -82,7 +86,6 @@ pub async fn prepare(
         ));
     }
     let lost = cases_with_lost_tables(store, target).await?;
-    let write_error = |why: String| CommandError(format!("--resume {why}"));
     store
         .begin_run(&options.prefix, cases)
         .map_err(write_error)?;
@@ -114,7 +117,8 @@ async fn cases_with_lost_tables(
     store: &ResumeStore,
     target: &dyn Target,
 ) -> Result<Vec<(String, ExistingTable)>, CommandError> {
-    let (mut lost, mut cases_with_tables) = (Vec::new(), 0);
+    let mut lost = Vec::new();
+    let mut cases_with_tables = 0;
     for (id, _, waiting) in store.state().suspended() {
         cases_with_tables += usize::from(!waiting.stands.is_empty());
         for existing in &waiting.stands {
@@ -159,12 +163,9 @@ fn loss_of(table: &ExistingTable) -> Findings {
 pub fn with_earlier_results(store: &ResumeStore, runs: Vec<CaseResult>) -> Vec<CaseResult> {
     let mut runs = Vec::from_iter(runs.into_iter().map(|it| store.with_kept_findings(it)));
     let current_ids: BTreeSet<String> = runs.iter().map(|run| run.id.clone()).collect();
-    let before = store.verdicts();
-    runs.extend(
-        before
-            .into_iter()
-            .filter(|run| !current_ids.contains(&run.id)),
-    );
+    let mut earlier = store.verdicts();
+    earlier.retain(|it| !current_ids.contains(&it.id));
+    runs.extend(earlier);
     runs.sort_by(|a, b| a.id.cmp(&b.id));
     runs
 }
@@ -174,7 +175,6 @@ pub fn with_earlier_results(store: &ResumeStore, runs: Vec<CaseResult>) -> Vec<C
 /// # Errors
 /// The file could not be written, now or while the cases were run.
 pub fn finish(store: &ResumeStore) -> Result<String, CommandError> {
-    let write_error = |why: String| CommandError(format!("--resume {why}"));
     if let Some(why) = store.failure() {
         return Err(write_error(why));
     }
@@ -188,11 +188,8 @@ pub fn finish(store: &ResumeStore) -> Result<String, CommandError> {
     let due_s = state.suspended().map(|(.., waiting)| waiting.due_s);
     let first_due_s = due_s.min_by(f64::total_cmp);
     // An `Open` case has changed nothing yet, and a `Begun` one was interrupted.
-    let without_verdict = state
-        .cases
-        .values()
-        .filter(|entry| matches!(entry.stage, Stage::Open | Stage::Begun))
-        .count();
+    let is_unjudged = |it: &&Entry| matches!(it.stage, Stage::Open | Stage::Begun);
+    let without_verdict = state.cases.values().filter(is_unjudged).count();
     let mut text = String::new();
     if let Some(first_due_s) = first_due_s {
         text.push_str(&format!(

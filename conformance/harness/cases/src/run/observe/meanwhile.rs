@@ -35,19 +35,21 @@ impl Meanwhile {
         let [position] = *at.path.as_slice() else {
             return;
         };
-        let groups = steps
-            .first()
-            .and_then(Action::group)
-            .map(|_| env.program.groups());
-        let group = groups.and_then(|mut it| it.find(|it| it.0 == position));
+        let first_group = steps.first().and_then(Action::group);
+        let mut groups = first_group
+            .map(|_| env.program.groups())
+            .into_iter()
+            .flatten();
+        let group = groups.find(|(start, _, _)| *start == position);
         self.at_once = matches!(group, Some((_, Overlap::Together, _)));
-        let others = group.iter().flat_map(|it| it.2).skip(1);
-        let writes = others
-            .filter_map(Action::request)
-            .map_while(|(operation, input)| {
-                Some(Request::of(operation, &bindings.value(input).ok()?))
-            });
-        let mut writes = Vec::from_iter(writes);
+        let others = group.iter().flat_map(|(_, _, steps)| *steps).skip(1);
+        let mut writes = Vec::new();
+        for (operation, input) in others.filter_map(Action::request) {
+            let Ok(input) = bindings.value(input) else {
+                break;
+            };
+            writes.push(Request::of(operation, &input));
+        }
         if !writes.is_empty() {
             self.positions = position + 1..position + 1 + writes.len();
         }
@@ -88,7 +90,7 @@ impl Meanwhile {
         env: Env<'_>,
         request: &Request,
     ) -> Result<RawAnswer, Unreachable> {
-        if let Some((_, answer)) = self.sent.pop_front_if(|it| it.0.body == request.body) {
+        if let Some((_, answer)) = self.sent.pop_front_if(|(it, _)| it.body == request.body) {
             return answer;
         }
         let writes = std::mem::take(&mut self.planned);
@@ -112,12 +114,11 @@ impl Meanwhile {
                 let sent = futures::future::join_all(writes.into_iter().map(send)).await;
                 return sent.into_iter().flatten().collect();
             }
-            let (mut sent, mut pause) = (VecDeque::new(), FIRST_PAUSE);
+            let mut sent = VecDeque::new();
+            let mut pause = FIRST_PAUSE;
             for write in writes {
-                if tokio::time::timeout(pause, has_answer.wait_for(|it| *it))
-                    .await
-                    .is_ok()
-                {
+                let first_answer = has_answer.wait_for(|it| *it);
+                if tokio::time::timeout(pause, first_answer).await.is_ok() {
                     break;
                 }
                 pause *= 2;

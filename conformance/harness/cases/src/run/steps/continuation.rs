@@ -46,13 +46,10 @@ pub(super) fn can_continue_after(
             let has_final_status = reports_status && !json.is_some_and(has_transient_status);
             findings.all(|it| has_final_status && !it.is_wrong_status_or_error() && !has_failed(it))
         }
-        Action::Call(_) | Action::Pages(_) if is_read(step) => !findings.any(|it| {
-            it.got
-                .string()
-                .is_some_and(|it| TRANSIENT_STATUSES.contains(&&*it))
-                || has_failed(it)
-        }),
-
+        Action::Call(_) | Action::Pages(_) if is_read(step) => {
+            let mut values = findings.filter_map(|it| it.got.string());
+            !values.any(|it| it == "FAILED" || TRANSIENT_STATUSES.contains(&&*it))
+        }
         Action::Call(_) => {
             // After a server error it is unknown whether the write took effect.
             let is_unknown = answer.is_none_or(|answer| answer.raw.status >= 500);
@@ -75,23 +72,18 @@ pub(super) fn can_continue_after(
 /// The backups of a listing that are what it asked for, if there are any. A case that went on with another one would blame the
 /// path for returning its items.
 pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
-    let listing = answer
-        .as_ref()
-        .filter(|_| request.operation == "ListBackups");
-    let mut body = listing?.json.clone()?;
+    if request.operation != "ListBackups" {
+        return None;
+    }
+    let mut body = answer.as_ref()?.json.clone()?;
     let summaries = body.get_mut("BackupSummaries")?.as_array_mut()?;
     let input: Value = serde_json::from_slice(&request.body).ok()?;
     let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
     let created_s = |it: &Value| it.get("BackupCreationDateTime")?.as_f64();
-    summaries.retain(|it| {
-        let matches = |field| {
-            input
-                .get(field)
-                .is_none_or(|asked| it.get(field) == Some(asked))
-        };
-        let is_recent = created_s(it)
-            .zip(since_s)
-            .is_none_or(|(it, since_s)| it >= since_s.floor());
+    summaries.retain(|summary| {
+        let matches = |field| input.get(field).is_none() || input.get(field) == summary.get(field);
+        let times_s = created_s(summary).zip(since_s);
+        let is_recent = times_s.is_none_or(|(created_s, since_s)| created_s >= since_s.floor());
         is_recent && matches("BackupType") && matches("TableName")
     });
     (!summaries.is_empty()).then(|| into_answer(body))

@@ -22,7 +22,6 @@ use crate::judge::export_content::ExportContent;
 use crate::judge::listed::{ListedItems, compare_records};
 use crate::judge::wrong::ComparedItems;
 use crate::judge::{export_files, insight};
-use crate::run::Answer;
 use crate::run::observe::assembled::Assembled;
 use crate::run::observe::control::blames;
 use crate::run::observe::poll::Poll;
@@ -43,10 +42,9 @@ pub async fn run_export(session: &mut Session<'_>, step: &ExportStep) -> Result<
         && session.attempt.plan.separates_exports
         && session.resources.exports.has_neighbours(&arn)
     {
-        findings
-            .0
-            .iter_mut()
-            .for_each(|it| it.is_of_separated_export = true);
+        for finding in &mut findings.0 {
+            finding.is_of_separated_export = true;
+        }
     }
     outcome
 }
@@ -54,11 +52,8 @@ pub async fn run_export(session: &mut Session<'_>, step: &ExportStep) -> Result<
 async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -> Result<(), Stop> {
     let within_s = session.limit(&step.within_s, EXPORT_WITHIN_S).await?;
     let mut description = wait_until_completed(session, arn, within_s).await?;
-    let asked = session
-        .resources
-        .exports
-        .get(arn)
-        .map(|it| it.input.clone());
+    let started = session.resources.exports.get(arn);
+    let asked = started.map(|it| it.input.clone());
     check_destination(session, asked.as_ref(), &mut description)?;
     let (check, generated) = export_check(session, step).await?.unzip();
     let mut content = ExportContent {
@@ -74,11 +69,10 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
     } else if !is_readable {
         session.note(Fact::UnreadExport);
     }
-    if let (Some(shadow), Some(step), true) = (
-        &mut session.observers.shadow,
-        session.at.index(),
-        is_readable,
-    ) {
+    if is_readable
+        && let Some(shadow) = &mut session.observers.shadow
+        && let Some(step) = session.at.index()
+    {
         let found = Box::pin(shadow.compare_files(session.env, step, arn, &document)).await;
         session.note_fields("DescribeExport", found);
     }
@@ -98,36 +92,9 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
         }
         None => compare_listed_export(session, step, &document).await?,
     };
-    // A resumed case no longer knows the exports that it started earlier.
-    let was_resumed = session.env.options.has_resumed(&session.env.program.id);
-    let may_have_foreign_files = was_resumed || !session.attempt.plan.separates_exports;
     let mut differences = Vec::new();
     for (compared, items) in comparisons.iter().filter(|(it, _)| !it.wrongs.is_empty()) {
-        let mut blames = blames(session, BlamedRead::Export(arn), compared, items.as_ref()).await;
-        let expects_read = step.lists().any(|(_, list)| list.is_string());
-        let transcript = session.transcript().filter(|_| expects_read);
-        let of_earlier_read = transcript.and_then(|it| {
-            let index = session.at.index().unwrap_or(0);
-            let reads = indirect::earlier_reads(it, session.env.program, index, &session.bindings);
-            indirect::beside_earlier_reads(it, arn, &reads, compared, &mut blames)
-        });
-        let list = step.are.as_ref().or(step.changes.as_ref());
-        let list = list.and_then(Value::as_array).map(Vec::as_slice);
-        let insight = insight::of_files(&document)
-            .or_else(|| insight::of_export_type(step, &document))
-            .or(insight::of_joined(session.env.program, step).filter(|_| of_earlier_read.is_some()))
-            .or(of_earlier_read)
-            .or_else(|| {
-                insight::of_neighbours(&document, compared).filter(|_| may_have_foreign_files)
-            })
-            .or_else(|| insight::of_fixed_scenario(step.note.as_deref(), list, compared, &blames))
-            .or_else(|| match items {
-                Some(Items::Generated(dataset)) => {
-                    insight::of_generated(dataset, compared, &blames)
-                }
-                _ => None,
-            });
-        differences.extend(blame::findings(session.at.id(), compared, &blames, insight));
+        differences.extend(explain(session, step, arn, &document, compared, items.as_ref()).await);
     }
     let files = |document| Assembled::Files.marked(into_answer(document));
     if !differences.is_empty() {
@@ -139,7 +106,7 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
     }
     let unread = unread.map(|difference| (difference, files(document.clone())));
     let mut checked = check_s3_data(session, document, &step.expect, &step.bind).await;
-    if let (Err(Stop::Fail(findings)), true) = (&mut checked, is_readable) {
+    if is_readable && let Err(Stop::Fail(findings)) = &mut checked {
         indirect::of_pattern(session.transcript(), arn, findings);
     }
     checked?;
@@ -148,6 +115,43 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
         Some((difference, files)) => Err(fail_on_files(session, files, vec![difference])),
         None => Ok(()),
     }
+}
+
+/// The findings for the wrong items of an export, with what is to blame and the likeliest cause.
+async fn explain(
+    session: &mut Session<'_>,
+    step: &ExportStep,
+    arn: &str,
+    document: &Value,
+    compared: &ComparedItems,
+    expected: Option<&Items>,
+) -> Vec<Finding> {
+    let program = session.env.program;
+    // A resumed case no longer knows the exports that it started earlier.
+    let was_resumed = session.env.options.has_resumed(&program.id);
+    let may_have_foreign_files = was_resumed || !session.attempt.plan.separates_exports;
+    let mut blames = blames(session, BlamedRead::Export(arn), compared, expected).await;
+    let expects_read = step.lists().any(|(_, list)| list.is_string());
+    let mut of_earlier_read = None;
+    if expects_read && let Some(transcript) = session.transcript() {
+        let index = session.at.index().unwrap_or(0);
+        let reads = indirect::earlier_reads(transcript, program, index, &session.bindings);
+        of_earlier_read =
+            indirect::beside_earlier_reads(transcript, arn, &reads, compared, &mut blames);
+    }
+    let list = step.are.as_ref().or(step.changes.as_ref());
+    let list = list.and_then(Value::as_array).map(Vec::as_slice);
+    let insight = insight::of_files(document)
+        .or_else(|| insight::of_export_type(step, document))
+        .or(insight::of_joined(program, step).filter(|_| of_earlier_read.is_some()))
+        .or(of_earlier_read)
+        .or_else(|| insight::of_neighbours(document, compared).filter(|_| may_have_foreign_files))
+        .or_else(|| insight::of_fixed_scenario(step.note.as_deref(), list, compared, &blames))
+        .or_else(|| match expected {
+            Some(Items::Generated(dataset)) => insight::of_generated(dataset, compared, &blames),
+            _ => None,
+        });
+    blame::findings(session.at.id(), compared, &blames, insight)
 }
 
 /// A description that names another destination than the request is a mismatch of DescribeExport.
@@ -212,13 +216,11 @@ async fn add_encryption(session: &Session<'_>, document: &mut Value) -> Result<(
         }
     }
     // An S3 that ignores encryption, or gives every object the same, says nothing about what the export asked of it.
-    if !kinds.contains(&Some(KMS.to_owned())) && text("/description/S3SseAlgorithm") == "KMS"
-        || kinds.contains(&None)
-    {
-        let is_own = session
-            .resources
-            .created
-            .owns(&Resource::Bucket(bucket.to_owned()));
+    let lacks_kms =
+        text("/description/S3SseAlgorithm") == "KMS" && !kinds.contains(&Some(KMS.to_owned()));
+    if lacks_kms || kinds.contains(&None) {
+        let created = &session.resources.created;
+        let is_own = created.owns(&Resource::Bucket(bucket.to_owned()));
         let put = s3.put_encrypted(bucket, "probe", Vec::new(), Some("alias/aws/s3"));
         if !is_own
             || put.await.is_err()
@@ -239,15 +241,12 @@ pub(super) async fn wait_until_completed(
     arn: &str,
     within_s: f64,
 ) -> Result<Value, Stop> {
-    let caller = session
-        .resources
-        .exports
-        .get(arn)
-        .map_or(Caller::Own, |it| it.caller);
+    let started = session.resources.exports.get(arn);
+    let caller = started.map_or(Caller::Own, |it| it.caller);
     let request = Request::of("DescribeExport", &json!({ "ExportArn": arn })).by(caller);
     let mut poll = Poll::new(session, within_s, None);
     loop {
-        let answer: Answer = session.send(request.clone()).await?;
+        let answer = session.send(request.clone()).await?;
         session.check_supported(&request, &answer)?;
         let description = answer.at("/ExportDescription");
         let status = description.and_then(|it| it.text("ExportStatus"));

@@ -19,7 +19,6 @@ use crate::finding::Finding;
 use crate::gzip::decompress;
 use crate::journal::{Fact, Stop};
 use crate::judge::response;
-use crate::program::Program;
 use crate::run::Answer;
 use crate::run::observe::assembled::Assembled;
 use crate::run::observe::session::Session;
@@ -46,17 +45,14 @@ pub fn s3_error(session: &Session<'_>, error: S3Error) -> Stop {
 
 /// Creates the buckets of the case and stores their names in `${name}` variables.
 pub async fn prepare_buckets(session: &mut Session<'_>) -> Result<(), Stop> {
-    let program: &Program = session.env.program;
-    for name in &program.buckets {
+    for name in &session.env.program.buckets {
         session.at.label = format!("preparation of bucket {name}");
         let bucket_name = format!("{}-{name}", session.resources.prefix).to_ascii_lowercase();
         let created = session.env.buckets()?.create(&bucket_name).await;
         // After any other error the bucket may exist.
         if !matches!(created, Err(S3Error::NoS3(_))) {
-            session
-                .resources
-                .created
-                .adopt(Resource::Bucket(bucket_name.clone()));
+            let bucket = Resource::Bucket(bucket_name.clone());
+            session.resources.created.adopt(bucket);
         }
         created.map_err(|error| match error {
             S3Error::Refused(message) | S3Error::Missing(message) => {
@@ -80,7 +76,8 @@ pub async fn run_put(session: &mut Session<'_>, step: &PutStep) -> Result<(), St
         }
         return Ok(());
     }
-    let (mut flushed, mut bytes) = (Vec::new(), Vec::new());
+    let mut flushed = Vec::new();
+    let mut bytes = Vec::new();
     for line in step.lines.iter().flatten() {
         if line.get(FLUSH).is_some() {
             flushed.extend(compressed(std::mem::take(&mut bytes), step.compress));
@@ -128,9 +125,8 @@ async fn put_object(
 
 pub async fn run_objects(session: &mut Session<'_>, step: &ObjectsStep) -> Result<(), Stop> {
     let bucket = session.text(&step.objects).await?;
-    let prefix = session
-        .text(step.prefix.as_deref().unwrap_or_default())
-        .await?;
+    let prefix = step.prefix.as_deref().unwrap_or_default();
+    let prefix = session.text(prefix).await?;
     let listed = session.env.buckets()?.list(&bucket, &prefix).await;
     let listed = listed.map_err(|error| s3_error(session, error))?;
     let keys: Vec<&str> = listed.iter().map(|object| object.key.as_str()).collect();
@@ -193,10 +189,7 @@ pub fn into_answer(body: Value) -> Answer {
 fn properties(object: &FetchedObject) -> Result<Value, Exceeded> {
     let decompressed = decompress(&object.bytes)?;
     let gzip = object.bytes.starts_with(&[0x1f, 0x8b]);
-    let text = decompressed
-        .as_ref()
-        .ok()
-        .and_then(|it| str::from_utf8(it).ok());
+    let text = decompressed.iter().find_map(|it| str::from_utf8(it).ok());
     let json: Option<Value> = text.and_then(|text| serde_json::from_str(text).ok());
     let lines: Option<Vec<&str>> = text.map(|text| text.lines().collect());
     Ok(json!({

@@ -60,12 +60,14 @@ pub struct Started {
 
 /// The exports by their ARNs. A resumed case no longer knows those that it started earlier.
 #[derive(Default)]
-pub struct Exports(BTreeMap<String, Started>);
+pub struct Exports {
+    by_arn: BTreeMap<String, Started>,
+}
 
 impl Exports {
     pub fn note(&mut self, arn: &str, request: &Request) {
         let input = body_of(request);
-        self.0.entry(arn.to_owned()).or_insert(Started {
+        self.by_arn.entry(arn.to_owned()).or_insert(Started {
             caller: request.caller,
             destination: Destination::of(&input),
             input,
@@ -74,7 +76,7 @@ impl Exports {
     }
 
     pub fn get(&self, arn: &str) -> Option<&Started> {
-        self.0.get(arn)
+        self.by_arn.get(arn)
     }
 
     pub fn has_neighbours(&self, arn: &str) -> bool {
@@ -83,18 +85,20 @@ impl Exports {
     }
 
     fn to(&self, destination: &Destination) -> impl Iterator<Item = (&String, &Started)> {
-        self.0.iter().filter(|it| it.1.destination == *destination)
+        let all = self.by_arn.iter();
+        all.filter(|(_, it)| it.destination == *destination)
     }
 
     /// The ARNs of the exports whose files are not noted.
     fn unseparated(&self, destination: &Destination) -> Vec<String> {
-        let open = self.to(destination).filter(|it| it.1.files.is_none());
+        let open = self.to(destination).filter(|(_, it)| it.files.is_none());
         open.map(|(arn, _)| arn.clone()).collect()
     }
 
     /// The data files that are noted for no export. A file that was overwritten is new.
     fn new_files(&self, destination: &Destination, listed: &[ListedObject]) -> Vec<ListedObject> {
-        let noted = Vec::from_iter(self.to(destination).flat_map(|it| &it.1.files).flatten());
+        let noted = self.to(destination).flat_map(|(_, it)| &it.files);
+        let noted = Vec::from_iter(noted.flatten());
         let is_new_data = |it: &&ListedObject| {
             it.key.contains("/data/") && it.key.ends_with(".gz") && !noted.contains(it)
         };
@@ -111,12 +115,8 @@ pub(super) async fn separate_export(
         return Ok(());
     }
     let destination = Destination::of(&body_of(request));
-    if let [last] = session
-        .resources
-        .exports
-        .unseparated(&destination)
-        .as_slice()
-    {
+    let unseparated = session.resources.exports.unseparated(&destination);
+    if let [last] = unseparated.as_slice() {
         // How it ends is the matter of its own step.
         match wait_until_completed(session, last, EXPORT_WITHIN_S).await {
             Ok(_) | Err(Stop::Fail(_)) => {}
@@ -124,7 +124,7 @@ pub(super) async fn separate_export(
         }
         let listed = list_destination(session, &destination).await?;
         let files = session.resources.exports.new_files(&destination, &listed);
-        let last = session.resources.exports.0.entry(last.clone());
+        let last = session.resources.exports.by_arn.entry(last.clone());
         last.and_modify(|it| it.files = Some(files));
     }
     Ok(())
@@ -137,12 +137,8 @@ pub(super) fn unlisted_data_files(
     destination: &Destination,
     listed: &[ListedObject],
 ) -> Result<Vec<ListedObject>, Stop> {
-    if let Some(files) = session
-        .resources
-        .exports
-        .get(arn)
-        .and_then(|it| it.files.as_ref())
-    {
+    let started = session.resources.exports.get(arn);
+    if let Some(files) = started.and_then(|it| it.files.as_ref()) {
         return Ok(files.clone());
     }
     // Where a neighbour has a manifest, this export has lost its own, and another attempt could hide that.

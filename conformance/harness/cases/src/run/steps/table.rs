@@ -20,25 +20,19 @@ pub async fn run_table(session: &mut Session<'_>, step: &TableStep) -> Result<()
     let mut within_s = session.limit(&step.within_s, TABLE_WITHIN_S).await?;
     // If the table of a failed import is missing, the import's description says why.
     let has_failed = |it: &Answer| it.is("/ImportTableDescription/ImportStatus", "FAILED");
-    let failed_import = session
-        .calls
-        .last_exchange
-        .clone()
-        .filter(|it| it.1.iter().any(has_failed));
+    let follows_failed_import = session.calls.last_answer().is_some_and(has_failed);
+    let exchange = session.calls.last_exchange.clone();
     // Nothing is going to create that table any more.
-    if session
-        .env
-        .journal
-        .does(Added::LOOK_FOR_TABLE, failed_import.is_some())
-    {
+    let journal = session.env.journal;
+    if journal.does(Added::LOOK_FOR_TABLE, follows_failed_import) {
         let request = Request::of("DescribeTable", &json!({ "TableName": name }));
         if session.send(request).await?.error() == Some("ResourceNotFoundException") {
             within_s = 0.0;
         }
     }
     match wait_for_table_status(session, &name, &step.becomes, within_s).await {
-        Err(Stop::Fail(failure)) if failed_import.is_some() => {
-            session.calls.last_exchange = failed_import;
+        Err(Stop::Fail(failure)) if follows_failed_import => {
+            session.calls.last_exchange = exchange;
             Err(session.fail(failure.0))
         }
         outcome => outcome.map(drop),
@@ -67,11 +61,8 @@ pub async fn wait_for_table_status(
         }
         let found =
             current_status.map_or_else(|| (&answer).into(), |it| Got::Status(it.to_owned()));
-        let difference = Finding::at(
-            "/Table/TableStatus",
-            Wanted::Status(status.to_owned()),
-            found,
-        );
+        let wanted = Wanted::Status(status.to_owned());
+        let difference = Finding::at("/Table/TableStatus", wanted, found);
         return Err(poll.timed_out(session.fail(vec![difference])));
     }
 }

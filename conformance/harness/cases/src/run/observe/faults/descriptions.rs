@@ -74,19 +74,17 @@ fn may_expire(answer: &Answer, now_s: f64) -> bool {
         ("/ExportDescription/StartTime", JOB_AGE_S_MAX),
         ("/ImportTableDescription/StartTime", JOB_AGE_S_MAX),
     ];
-    let mut ends = ends
-        .into_iter()
-        .filter_map(|(pointer, age_s)| Some(answer.at(pointer)?.as_f64()? + age_s));
-    ends.any(|it| it < now_s + RESTART_S_MAX)
+    let end_s = |(pointer, age_s): (&str, f64)| Some(answer.at(pointer)?.as_f64()? + age_s);
+    let mut ends_s = ends.into_iter().filter_map(end_s);
+    ends_s.any(|it| it < now_s + RESTART_S_MAX)
 }
 
 fn content(answer: &Answer) -> Option<Value> {
     let is_deleted = answer.is("/BackupDescription/BackupDetails/BackupStatus", "DELETED");
-    let json = answer
-        .json
-        .as_ref()
-        .filter(|_| answer.is_ok() && !is_deleted);
-    json.map(normalised)
+    if is_deleted || !answer.is_ok() {
+        return None;
+    }
+    answer.json.as_ref().map(normalised)
 }
 
 /// Without volatile fields, the order of lists, or the difference between an empty value and none.
@@ -100,11 +98,10 @@ fn normalised(value: &Value) -> Value {
     };
     match value {
         Value::Object(fields) => {
-            let stable = fields
-                .iter()
-                .filter(|it| !VOLATILE.contains(&it.0.as_str()));
-            let fields = stable.map(|(name, it)| (name, normalised(it)));
-            fields.filter(|it| !is_empty(&it.1)).collect()
+            let is_volatile = |name: &str| VOLATILE.contains(&name);
+            let stable = fields.iter().filter(|(name, _)| !is_volatile(name));
+            let fields = stable.map(|(name, value)| (name, normalised(value)));
+            fields.filter(|(_, value)| !is_empty(value)).collect()
         }
         Value::Array(list) => {
             let mut list = Vec::from_iter(list.iter().map(normalised));
@@ -134,11 +131,8 @@ fn difference<'v>(
             });
         }
         (Value::Array(old), Value::Array(new)) => {
-            old.len() == new.len()
-                && old
-                    .iter()
-                    .zip(new)
-                    .all(|it| difference(it.0, it.1).is_none())
+            let mut pairs = old.iter().zip(new);
+            old.len() == new.len() && pairs.all(|(old, new)| difference(old, new).is_none())
         }
         _ if let (Some(old), Some(new)) = (before.as_f64(), after.as_f64()) => {
             (old - new).abs() < 1.0

@@ -38,20 +38,16 @@ pub struct LoadWrites {
 }
 
 fn item(definition: &Value, number: usize) -> Value {
-    let attributes = definition
-        .list("AttributeDefinitions")
-        .iter()
-        .filter_map(|it| {
-            let kind = it.text("AttributeType")?;
-            let text = number.to_string();
-            let text = if kind == "B" {
-                STANDARD.encode(text)
-            } else {
-                text
-            };
-            Some((it.text("AttributeName")?, json!({ kind: text })))
-        });
-    attributes.collect()
+    let attributes = definition.list("AttributeDefinitions").iter();
+    let values = attributes.filter_map(|attribute| {
+        let kind = attribute.text("AttributeType")?;
+        let text = match kind {
+            "B" => STANDARD.encode(number.to_string()),
+            _ => number.to_string(),
+        };
+        Some((attribute.text("AttributeName")?, json!({ kind: text })))
+    });
+    values.collect()
 }
 
 pub async fn write_until_stopped(
@@ -78,7 +74,8 @@ pub async fn write_until_stopped(
             }
         }
     };
-    let (sent, (responses, mut progress)) = (AtomicUsize::new(0), tokio::sync::watch::channel(0));
+    let sent = AtomicUsize::new(0);
+    let (responses, mut progress) = tokio::sync::watch::channel(0);
     let client = async || {
         let mut writes = Vec::new();
         while let number @ ..WRITES_MAX = sent.fetch_add(1, Ordering::Relaxed) {
@@ -101,7 +98,7 @@ pub async fn write_until_stopped(
     let (writes, restarted) = futures::join!(clients, stop);
     restarted?;
     let writes = writes.concat();
-    if !writes.iter().any(|it| it.1) {
+    if !writes.iter().any(|(_, is_acknowledged)| *is_acknowledged) {
         return Err(session.give_up("no write of the load was acknowledged"));
     }
     Ok(LoadWrites {
@@ -155,38 +152,39 @@ fn by_value(items: &[Value]) -> LoadItems<'_> {
 }
 
 fn harm_to_items(writes: &[(Vec<Value>, bool)], items: &[Value]) -> Option<(Harm, String, Got)> {
-    let sent = BTreeSet::from_iter(writes.iter().flat_map(|it| &it.0).map(canonical_item));
+    let sent = writes.iter().flat_map(|(items, _)| items);
+    let sent = BTreeSet::from_iter(sent.map(canonical_item));
     let mut found = BTreeSet::new();
     for item in items {
         if !sent.contains(&canonical_item(item)) || !found.insert(canonical_item(item)) {
-            return Some((
-                Harm::DamagedItem,
-                "each item once, as it was sent".to_owned(),
-                Got::of(Some(item)),
-            ));
+            let wanted = "each item once, as it was sent".to_owned();
+            return Some((Harm::DamagedItem, wanted, Got::of(Some(item))));
         }
     }
-    let mut harms = writes.iter().filter_map(|(items, is_acknowledged)| {
-        let (there, missing): (Vec<_>, Vec<_>) = items
-            .iter()
-            .partition(|it| found.contains(&canonical_item(it)));
-        let missing = missing.first()?;
-        let (harm, wanted) = match (is_acknowledged, there.first()) {
-            (true, _) => (Harm::LostWrite, format!("the acknowledged item {missing}")),
-            (false, other) => (
-                Harm::PartialTransaction,
-                format!("{missing} beside {}", other?),
-            ),
+    for (items, is_acknowledged) in writes {
+        let is_found = |it: &&Value| found.contains(&canonical_item(it));
+        let Some(missing) = items.iter().find(|it| !is_found(it)) else {
+            continue;
         };
-        Some((harm, wanted, Got::words("no such item")))
-    });
-    harms.next()
+        let got = Got::words("no such item");
+        if *is_acknowledged {
+            let wanted = format!("the acknowledged item {missing}");
+            return Some((Harm::LostWrite, wanted, got));
+        }
+        if let Some(other) = items.iter().find(is_found) {
+            let wanted = format!("{missing} beside {other}");
+            return Some((Harm::PartialTransaction, wanted, got));
+        }
+    }
+    None
 }
 
+/// If an index differs from its table: whether it has too many items, and what was wanted and found.
 fn harm_to_index(expected: &LoadItems<'_>, found: &LoadItems<'_>) -> Option<(bool, String, Got)> {
     let beyond = |one: &LoadItems<'_>, other: &LoadItems<'_>| {
-        let mut items = one.iter().filter(|it| !other.contains_key(it.0));
-        Some((items.next()?.1.to_string(), items.count() + 1))
+        let mut items = one.iter().filter(|(it, _)| !other.contains_key(*it));
+        let (_, example) = items.next()?;
+        Some((example.to_string(), items.count() + 1))
     };
     let wanted = format!("the {} items of the table in its index", expected.len());
     let (has_extra, got) = match (beyond(found, expected), beyond(expected, found)) {

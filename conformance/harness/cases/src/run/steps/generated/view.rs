@@ -12,7 +12,7 @@ use crate::finding::{Aspect, Got, Mismatch, Read, ReadBy, Wanted};
 use crate::journal::Stop;
 use crate::json::Json;
 use crate::judge::generated::{Comparison, format_brief, key_json};
-use crate::judge::wrong::ComparedItems;
+use crate::judge::wrong::{ComparedItems, Wrong};
 use crate::run::Answer;
 use crate::run::observe::control::BATCH_KEYS_MAX;
 use crate::run::observe::detour::send_read;
@@ -111,10 +111,8 @@ impl<'a> View<'a> {
         let (hash, range) = self.key_names();
         let mut partitions: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (key, item) in self.items.iter().copied() {
-            partitions
-                .entry(Scalar::of(item, hash))
-                .or_default()
-                .push((key, item));
+            let partition = partitions.entry(Scalar::of(item, hash)).or_default();
+            partition.push((key, item));
         }
         let Some((Some(partition), mut items)) =
             partitions.into_iter().max_by_key(|(_, items)| items.len())
@@ -247,14 +245,12 @@ impl<'a> View<'a> {
             }
             // Stop if nothing differs, or if waiting cannot help: it helps against index lag, but not against a wrong sort order
             // or a persistent error.
-            let mut wrongs = comparisons.iter().flat_map(|it| &it.wrongs);
-            if wrongs.all(|it| {
-                it.mismatch == Mismatch::Misordered
-                    || it
-                        .got
-                        .reply()
-                        .is_some_and(|it| it.status == 500 || (was_ready && it.status == 400))
-            }) {
+            let is_lasting = |wrong: &Wrong| {
+                let status = wrong.got.reply().map(|it| it.status);
+                let is_lasting_error = status == Some(500) || (was_ready && status == Some(400));
+                is_lasting_error || wrong.mismatch == Mismatch::Misordered
+            };
+            if comparisons.iter().flat_map(|it| &it.wrongs).all(is_lasting) {
                 return Ok(comparisons);
             }
             let findings = || comparisons.iter().flat_map(|it| it.findings(&[])).collect();
@@ -282,7 +278,8 @@ impl<'a> View<'a> {
         if self.selects_all {
             input.set("Select", "ALL_ATTRIBUTES");
         }
-        let ordered_by = self.key_names().1.filter(|_| operation == "Query");
+        let (_, sort_key) = self.key_names();
+        let ordered_by = sort_key.filter(|_| operation == "Query");
         let is_forward = !input.has("ScanIndexForward");
         let mut previous: Option<Scalar> = None;
         let mut cursors = Cursors::expecting(comparison.total());
@@ -303,9 +300,8 @@ impl<'a> View<'a> {
                         [first, second].map(|key| format_brief(&json!(key.value())));
                     let wanted = Wanted::Words(format!("the sort key {second} before {first}"));
                     let got = Got::words("the reverse");
-                    comparison
-                        .tally
-                        .add_failure(Mismatch::Misordered, wanted, got);
+                    let tally = &mut comparison.tally;
+                    tally.add_failure(Mismatch::Misordered, wanted, got);
                 }
                 previous = current;
             }
@@ -317,9 +313,8 @@ impl<'a> View<'a> {
                     let cursor = cursor.map(format_brief).unwrap_or_default();
                     let wanted = Wanted::Words(format!("a {operation} that ends"));
                     let got = Got::Words(format!("no progress at {cursor}"));
-                    comparison
-                        .tally
-                        .add_failure(Mismatch::Unreadable, wanted, got);
+                    let tally = &mut comparison.tally;
+                    tally.add_failure(Mismatch::Unreadable, wanted, got);
                     return Ok(());
                 }
             }
@@ -328,10 +323,10 @@ impl<'a> View<'a> {
 
     /// The names of the partition key and of the sort key, if any.
     fn key_names(&self) -> (&'static str, Option<&'static str>) {
-        self.index
-            .map_or((self.schema.hash, self.schema.range), |index| {
-                (index.hash, index.range)
-            })
+        match self.index {
+            Some(index) => (index.hash, index.range),
+            None => (self.schema.hash, self.schema.range),
+        }
     }
 }
 

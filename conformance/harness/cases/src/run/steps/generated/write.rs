@@ -49,40 +49,9 @@ pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Resu
         misanswered: Vec::new(),
     };
     for write in session.resources.datasets.next_writes(&dataset, activity) {
-        // In a randomly generated (`Mixed`) dataset, the result of a write depends on the earlier writes of its key. Once one
-        // of those had an unexpected result, the write is not sent, and is recorded as having no effect.
-        if dataset.kind() == Kind::Mixed
-            && write
-                .effects
-                .iter()
-                .any(|(key, _)| round.diverged_keys.contains(key))
-        {
-            round.record(&write, !write.expected.is_accepted());
-        } else if session
-            .resources
-            .omitted_indexes
-            .would_be_sole_cause_of_rejection(&round.schema, &write)
-        {
-            // Only an index that this table lacks would make the write invalid. The dataset expects it to have no effect, so
-            // it is not sent.
-            round.record(&write, true);
-        } else if let Activity::PutExpiring(at_s) = activity
-            && session.env.journal.does(
-                Added::NO_PAST_EXPIRIES,
-                !session.env.program.waits_for_expiry(),
-            )
-        {
-            // A service that wrongly deletes such items does it when its timer happens to fire. Only a case that waits for
-            // the timer shows that in every run.
-            for single in write.effects.iter().cloned().map(Write::single) {
-                match expires_before(&single, at_s) {
-                    true => round.omit(&single),
-                    false => round.send(session, &single).await?,
-                }
-            }
-        } else {
-            round.send(session, &write).await?;
-        }
+        round
+            .send_if_judgeable(session, &write, dataset.kind(), activity)
+            .await?;
     }
     // After a wrong response, a case about the live table continues only if at most a quarter of the item writes had an
     // unexpected result. A recovery path is judged by whatever the table holds.
@@ -168,6 +137,45 @@ struct RoundProgress {
 }
 
 impl RoundProgress {
+    /// Sends as much of a write as has a known result, and records the rest as having no effect.
+    async fn send_if_judgeable(
+        &mut self,
+        session: &mut Session<'_>,
+        write: &Write,
+        kind: Kind,
+        activity: Activity,
+    ) -> Result<(), Stop> {
+        // In a random dataset, the result of a write depends on the earlier writes of its key.
+        let mut keys = write.effects.iter().map(|(key, _)| key);
+        if kind == Kind::Mixed && keys.any(|it| self.diverged_keys.contains(it)) {
+            self.record(write, !write.expected.is_accepted());
+            return Ok(());
+        }
+        // Only an index that this table lacks would make the write invalid.
+        let omitted_indexes = &session.resources.omitted_indexes;
+        if omitted_indexes.would_be_sole_cause_of_rejection(&self.schema, write) {
+            self.record(write, true);
+            return Ok(());
+        }
+        let Activity::PutExpiring(at_s) = activity else {
+            return self.send(session, write).await;
+        };
+        // A service that wrongly deletes items with an earlier expiry does it when its timer happens to fire. Only a case that
+        // waits for the timer shows that in every run.
+        let env = session.env;
+        let is_untimed = !env.program.waits_for_expiry();
+        if !env.journal.does(Added::NO_PAST_EXPIRIES, is_untimed) {
+            return self.send(session, write).await;
+        }
+        for single in write.effects.iter().cloned().map(Write::single) {
+            match expires_before(&single, at_s) {
+                true => self.omit(&single),
+                false => self.send(session, &single).await?,
+            }
+        }
+        Ok(())
+    }
+
     async fn send(&mut self, session: &mut Session<'_>, write: &Write) -> Result<(), Stop> {
         let is_valid = write.expected.is_accepted();
         let takes_detours = session.transcript().is_some();
