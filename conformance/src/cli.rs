@@ -174,7 +174,7 @@ pub async fn run(mut cli: Cli) -> ExitCode {
 }
 
 /// The table of `check`, for an exploration.
-fn table_of_paths(summary: &lookback_explore::judge::recovery::Summary) -> String {
+fn table_of_paths(summary: &lookback_explore::judge::recovery::RecoverySummary) -> String {
     let rows = summary.table_of_paths().into_iter();
     let rows = rows.map(|(name, counts)| (name, counts.map(|it| (it.right, it.wrong, it.no_data))));
     report::paths::table_of_counts(rows)

@@ -6,14 +6,14 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use lookback_cases::case::lint::{self, Finding};
+use lookback_cases::case::lint::{self, LintWarning};
 use lookback_cases::case::load;
 use lookback_cases::corpus::{Corpus, Source, Strength};
 use lookback_cases::expectations::Expectations;
 use lookback_cases::run::Verdict;
-use lookback_check::report::paths::{self, Row};
+use lookback_check::report::paths::{self, PathsRow};
 use lookback_check::report::table::{Column, MARKS, replace_section, totals};
-use lookback_explore::judge::items::known::{Class, KnownCauses, Matchers};
+use lookback_explore::judge::items::known::{EvidenceClass, KnownCauses, Matchers};
 use lookback_explore::report::table;
 use serde_json::json;
 
@@ -35,7 +35,7 @@ fn corpus() -> &'static Corpus {
     &CORPUS
 }
 
-fn format_findings(findings: &[Finding]) -> String {
+fn format_findings(findings: &[LintWarning]) -> String {
     findings
         .iter()
         .map(|finding| format!("\n{} {}", finding.about, finding.text))
@@ -373,7 +373,7 @@ fn the_documented_emulator_tables_match_the_expectation_files() {
         })
         .collect();
     let rows = names.iter().map(|name| {
-        Row::of_expectations(
+        PathsRow::of_expectations(
             &corpus,
             &Expectations::load(&source, name).unwrap().unwrap(),
         )
@@ -455,7 +455,7 @@ fn the_table_of_known_differences_names_every_undecided_cause() {
     let measured = known.iter().filter(|target| target.measured.is_some());
     let undecided: Vec<_> = measured
         .flat_map(|target| &target.causes)
-        .filter(|cause| cause.class == Class::Undecided && cause.seen > 0)
+        .filter(|cause| cause.class == EvidenceClass::Undecided && cause.seen > 0)
         .collect();
     assert!(!undecided.is_empty());
     for cause in undecided {
@@ -472,7 +472,7 @@ fn known_exploration_differences_have_specific_patterns_and_cite_evidence() {
         Matchers::new(&known).unwrap();
         for classification in &known.causes {
             let label = format!("{}: {}", known.target, classification.about);
-            let is_undecided = classification.class == Class::Undecided;
+            let is_undecided = classification.class == EvidenceClass::Undecided;
             assert!(
                 is_undecided || !classification.cite.is_empty(),
                 "{label}: cites nothing"

@@ -1,7 +1,7 @@
 //! The options that name the baseline of a gate, which are the same for every command.
 
 use clap::Args;
-use lookback_cases::baseline::Examined;
+use lookback_cases::baseline::CheckedRun;
 use lookback_cases::run::CaseResult;
 use lookback_command::CommandError;
 
@@ -84,6 +84,6 @@ pub fn of_baseline(error: CommandError) -> CommandError {
 pub fn creates_no_table(probe: CaseResult) -> CommandError {
     CommandError(format!(
         "the baseline cannot create a table ({}), so nothing can be compared; give a build that works",
-        Examined::new(probe).why_ended()
+        CheckedRun::new(probe).why_ended()
     ))
 }

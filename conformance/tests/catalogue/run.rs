@@ -50,7 +50,7 @@ async fn assert_case_passes(case_index: usize, case: &Case) -> Result<(), Failed
     if passed && run.leftovers.is_empty() {
         return Ok(());
     }
-    let text = serde_json::to_string_pretty(&lookback_cases::stored::CaseRun::from(&run))
+    let text = serde_json::to_string_pretty(&lookback_cases::stored::StoredResult::from(&run))
         .unwrap_or_default();
     Err(text.into())
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use lookback_cases::knowledge::{self, Deviation, Outcome, Ruling, Subject};
+use lookback_cases::knowledge::{self, AnswerKind, ApiSubject, MemberDeviation, RowRuling};
 use lookback_client::access::Access;
 use lookback_protocol::shape::Kind;
 
@@ -51,7 +51,7 @@ impl Change {
 pub struct Defect {
     pub change: Change,
     pub operation: String,
-    /// The path of the member as in [`Subject`], or the name of the error. Empty for [`Change::Forgets`].
+    /// The path of the member as in [`ApiSubject`], or the name of the error. Empty for [`Change::Forgets`].
     pub path: String,
 }
 
@@ -81,7 +81,7 @@ impl Defect {
     }
 
     /// The rule that the defect breaks, or the doubt that excuses it.
-    pub fn ruling(&self) -> Ruling {
+    pub fn ruling(&self) -> RowRuling {
         let (operation, path) = (&self.operation, &self.path);
         let of_member = |deviation| {
             let pointer = members::pointer_in_response(&self.operation, &self.path);
@@ -92,16 +92,16 @@ impl Defect {
             ))
         };
         let ruling = match self.change {
-            Change::Drops => of_member(Deviation::Missing { is_empty: false }),
-            Change::Alters => of_member(Deviation::Value),
+            Change::Drops => of_member(MemberDeviation::Missing { is_empty: false }),
+            Change::Alters => of_member(MemberDeviation::Value),
             Change::Ignores | Change::Rejects => {
-                knowledge::rule_of_request(operation, path).map(Ruling::Rule)
+                knowledge::rule_of_request(operation, path).map(RowRuling::Rule)
             }
             Change::Swaps => {
-                let found = Outcome::Rejected(other_error(path).name());
+                let found = AnswerKind::Rejected(other_error(path).name());
                 knowledge::ruling_of_error(operation, path, found)
             }
-            Change::Forgets => knowledge::rule_of_operation(operation).map(Ruling::Rule),
+            Change::Forgets => knowledge::rule_of_operation(operation).map(RowRuling::Rule),
         };
         ruling.unwrap_or_else(|| panic!("the table has no row for `{self}`"))
     }
@@ -121,11 +121,11 @@ pub fn all() -> Vec<Defect> {
     let mut defects = Vec::new();
     for subject in knowledge::subjects() {
         match &subject {
-            Subject::Request { operation, path } => {
+            ApiSubject::Request { operation, path } => {
                 defects.push(Defect::new(Change::Ignores, operation, path));
                 defects.push(Defect::new(Change::Rejects, operation, path));
             }
-            Subject::Response { operation, path } => {
+            ApiSubject::Response { operation, path } => {
                 defects.push(Defect::new(Change::Drops, operation, path));
                 // A structure has no value besides those of its members.
                 let shape = members::shape_in_response(operation, path);
@@ -133,7 +133,7 @@ pub fn all() -> Vec<Defect> {
                     defects.push(Defect::new(Change::Alters, operation, path));
                 }
             }
-            Subject::Error { operation, name } => {
+            ApiSubject::Error { operation, name } => {
                 defects.push(Defect::new(Change::Swaps, operation, name));
             }
         }

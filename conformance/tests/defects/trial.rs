@@ -14,7 +14,7 @@ use lookback_check::report::{Outcome, Report, RunInfo, TargetReport};
 use lookback_engine::pool::Pool;
 use lookback_engine::{Engine, RerunPolicy};
 use lookback_explore::cli::args::ExploreArgs;
-use lookback_explore::cli::one_by_one::{RecoveryProgram, Run};
+use lookback_explore::cli::one_by_one::{PlannedRun, RecoveryProgram};
 use lookback_explore::run::TargetFactory;
 use lookback_in_process::model::Model;
 use lookback_reference::Settings;
@@ -51,11 +51,11 @@ pub enum Trial {
         has_restarts: bool,
     },
     Items {
-        run: Arc<Run>,
+        run: Arc<PlannedRun>,
         program: Program,
     },
     Recovery {
-        run: Arc<Run>,
+        run: Arc<PlannedRun>,
         program: RecoveryProgram,
         has_restarts: bool,
     },
@@ -95,10 +95,10 @@ pub fn cases(has_restarts: bool, is_chosen: impl Fn(&Case) -> bool) -> Vec<Trial
     trials
 }
 
-fn run_with(options: &[&str], is_persistent: bool) -> Arc<Run> {
+fn run_with(options: &[&str], is_persistent: bool) -> Arc<PlannedRun> {
     let words = ["explore", "--endpoint", "model"].iter().chain(options);
     let args = CommandLine::parse_from(words).args;
-    Arc::new(block_on(Run::new(args, SEED, is_persistent)).unwrap())
+    Arc::new(block_on(PlannedRun::new(args, SEED, is_persistent)).unwrap())
 }
 
 /// The item programs of `lookback explore` with these options.

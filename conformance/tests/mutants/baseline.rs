@@ -2,7 +2,7 @@
 
 use fastrand::Rng;
 use libtest_mimic::Trial;
-use lookback_cases::baseline::Examined;
+use lookback_cases::baseline::CheckedRun;
 use lookback_cases::case::Case;
 use lookback_cases::finding::Tier;
 
@@ -53,18 +53,18 @@ fn take_any<T>(random: &mut Rng, list: &mut Vec<T>) -> T {
     list.swap_remove(random.usize(..list.len()))
 }
 
-fn run(mutants: &[Mutant], case: &Case) -> Examined {
+fn run(mutants: &[Mutant], case: &Case) -> CheckedRun {
     let behaviours = mutants.iter().filter_map(|it| match &it.layer {
         Layer::Model(behaviour) => Some(behaviour.clone()),
         _ => None,
     });
-    Examined::new(runner::judge_beside_baseline(
+    CheckedRun::new(runner::judge_beside_baseline(
         &Vec::from_iter(behaviours),
         case,
     ))
 }
 
-fn regressions(baseline: &Examined, change: &Examined) -> Vec<String> {
+fn regressions(baseline: &CheckedRun, change: &CheckedRun) -> Vec<String> {
     let worse = change
         .results
         .worse_than(&baseline.results, Tier::Wording)

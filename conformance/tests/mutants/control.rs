@@ -9,7 +9,7 @@ use lookback_cases::expectations::{Expectations, KnownDifferences};
 use lookback_cases::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_cases::words;
-use lookback_check::report::paths::{self, Row};
+use lookback_check::report::paths::{self, PathsRow};
 use lookback_mutants::objects::{Objects, gzip};
 
 use crate::live_tables::{LIVE_TABLES, beside, habits, of_the_live_table};
@@ -278,7 +278,7 @@ fn a_write_to_a_lost_item_is_not_the_live_tables(corpus: &Corpus) {
         "2026-01-01",
     );
     assert!(file.text().contains("UpdateItem"), "{:?}", file.differences);
-    let table = paths::markdown(&[Row::of_expectations(corpus, &file)]);
+    let table = paths::markdown(&[PathsRow::of_expectations(corpus, &file)]);
     let live_cell = table.lines().last().unwrap().split(" | ").nth(1).unwrap();
     assert!(!live_cell.contains("wrong"), "{table}");
 }
@@ -442,7 +442,7 @@ fn a_rejection_stands_in_the_live_row_alone(corpus: &Corpus) {
         let runs = runner::run(&rejects.layer, &Vec::from_iter(&part.cases));
         let mut file = Expectations::default();
         file.record(&runs, &part.cases, &part.ids(), "mutant", "2026-01-01");
-        let table = paths::markdown(&[Row::of_expectations(&part, &file)]);
+        let table = paths::markdown(&[PathsRow::of_expectations(&part, &file)]);
         assert!(
             table.contains("| wrong responses |") && table.ends_with("| right data |\n"),
             "{table}"

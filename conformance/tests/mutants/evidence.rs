@@ -9,7 +9,7 @@ use lookback_cases::expectations::{Expectations, Standing};
 use lookback_cases::finding::{Blamed, Insight, RecoveryPath};
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_check::report::{Outcome, Report, RunInfo, TargetReport, paths, terminal};
-use lookback_explore::judge::recovery::Summary;
+use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::Explorer;
 use lookback_explore::settings::Settings;
 
@@ -50,7 +50,7 @@ pub fn report(corpus: &Corpus, results: &[CaseResult]) -> Report {
 
 /// The cell of the table of paths for these cases.
 fn cell(corpus: &Corpus, results: &[CaseResult], name: &str) -> String {
-    let table = paths::markdown(&[paths::Row::of_judged(corpus, &report(corpus, results))]);
+    let table = paths::markdown(&[paths::PathsRow::of_judged(corpus, &report(corpus, results))]);
     let lines = Vec::from_iter(table.lines().map(|it| it.split(" | ")));
     let mut cells = lines[0].clone().zip(lines[2].clone());
     cells.find(|it| it.0 == name).unwrap().1.replace('*', "")
@@ -455,7 +455,7 @@ fn explore_blames_the_restore_of_a_table_that_is_used_on(_: &Corpus) {
     let loses_an_item = Defect::Items(|items, _| drop(items.pop()));
     let target = Arc::new(move || Arc::new(damaged_model("backup", None, loses_an_item)) as _);
 
-    let mut summary = Summary::default();
+    let mut summary = RecoverySummary::default();
     crate::runner::runtime().block_on(Explorer::new(target, settings).explore(&mut summary));
     let causes = Vec::from_iter(summary.findings.iter().map(|it| &it.cause));
     assert_eq!(causes, ["backup: missing items"]);

@@ -15,13 +15,13 @@ use lookback_cases::program::Program;
 use lookback_cases::run::{
     CaseResult, Options, Shared, UnsupportedCapabilities, Verdict, judge_program,
 };
-use lookback_explore::judge::recovery::Summary;
+use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::Explorer;
 use lookback_explore::settings::Settings;
 use lookback_reference::Choices;
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Server};
-use lookback_reproduce::{Failure, Limits, Reproduction, reproduce, test_of_whole_case};
+use lookback_reproduce::{Limits, Reproduction, TrackedFailure, reproduce, test_of_whole_case};
 use serde_json::{Value, json};
 use service::Defect;
 
@@ -231,7 +231,7 @@ impl Row {
             stops: &|| false,
             progress: &|_, _| {},
         };
-        let failure = Failure::all_of(&findings).remove(0);
+        let failure = TrackedFailure::all_of(&findings).remove(0);
         reproduce(&case, &failure, limits, async |it| Some(service(it).await))
             .await
             .unwrap()
@@ -328,8 +328,8 @@ async fn explore(
     choices: fn(u64) -> Choices,
     faults: &[Fault],
     lacks: &[&str],
-) -> Summary {
-    let (mut settings, mut summary) = (Settings::default(), Summary::default());
+) -> RecoverySummary {
+    let (mut settings, mut summary) = (Settings::default(), RecoverySummary::default());
     let seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |it| it.parse().unwrap());
     let program_count = faults.len() + faults.iter().filter_map(|it| it.shutdown()).count();
     (settings.seed, settings.steps, settings.faults) =
@@ -344,7 +344,7 @@ async fn explore(
     summary
 }
 
-fn causes(summary: &Summary) -> Vec<&str> {
+fn causes(summary: &RecoverySummary) -> Vec<&str> {
     summary
         .findings
         .iter()

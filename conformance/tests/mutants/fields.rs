@@ -10,10 +10,10 @@ use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, Policy, Verdict, judge_program};
 use lookback_client::Target;
 use lookback_in_process::model::Model as ModelTarget;
-use lookback_machine::Plan;
+use lookback_machine::ProgramPlan;
 use lookback_mutants::objects::{edit_data_lines, edit_texts};
 use lookback_reference::{Choices, Settings};
-use lookback_reproduce::{Failure, Limits, NotReproduced, reproduce, with_check};
+use lookback_reproduce::{Limits, NotReproduced, TrackedFailure, reproduce, with_check};
 
 use crate::hooks::modified_target::ModifiedTarget;
 use crate::model::unmodified;
@@ -440,7 +440,7 @@ async fn is_found_and_checked(defect: Mutant, title: &str) {
         !(is_of_files && (it.0.ends_with("its MD5") || it.0.ends_with("md5Checksum")))
     });
     assert_eq!(Vec::from_iter(found.iter().map(|it| it.0)), [title]);
-    let failure = Failure::all_of(&Findings(vec![found[0].1.clone()])).remove(0);
+    let failure = TrackedFailure::all_of(&Findings(vec![found[0].1.clone()])).remove(0);
     let (program, failure) = with_check(case.program(), &failure).unwrap();
     let mut file = program.file();
     file["title"] = title.into();
@@ -472,7 +472,7 @@ async fn is_found_and_checked(defect: Mutant, title: &str) {
 
 /// Nothing is reported of a service that is slow, late and approximate wherever it may be.
 async fn any_legal_service_passes() {
-    let drawn = case_of(&Plan::new(7, 1, true).script(), ID);
+    let drawn = case_of(&ProgramPlan::new(7, 1, true).script(), ID);
     let calls = drawn.source.to_string();
     for operation in ["DescribeContinuousBackups", "ListExports", "ListImports"] {
         assert!(calls.contains(operation), "{operation}");

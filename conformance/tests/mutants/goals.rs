@@ -10,9 +10,9 @@ use lookback_cases::finding::Tier;
 use lookback_cases::program::Program;
 use lookback_cases::run::{Options, Verdict, judge_program};
 use lookback_in_process::model::Model;
-use lookback_machine::{Goal, GoalGroup, Plan};
+use lookback_machine::{Goal, GoalGroup, ProgramPlan};
 use lookback_reference::{Choices, Settings};
-use lookback_reproduce::{Failure, Limits, reproduce};
+use lookback_reproduce::{Limits, TrackedFailure, reproduce};
 
 use crate::model::unmodified;
 use crate::mutant::Layer;
@@ -156,7 +156,7 @@ async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
     };
     let model = unmodified();
     for seed in 0..20 {
-        let mut plan = Plan::of_turn(
+        let mut plan = ProgramPlan::of_turn(
             seed,
             if goal.group() == GoalGroup::Requests {
                 8
@@ -179,7 +179,8 @@ async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
         let Some(findings) = judge(behaviour, case.program().clone()).await.failure else {
             continue;
         };
-        let failure = Failure::without_consequences(Failure::all_of(&findings)).remove(0);
+        let failure =
+            TrackedFailure::without_consequences(TrackedFailure::all_of(&findings)).remove(0);
         assert_eq!(
             script.origins[failure.finding.step.index.unwrap()].clause,
             clause
@@ -228,7 +229,7 @@ async fn pass_on_the_model() {
     for seed in 0..20 {
         // The first programs for fields and for refusals.
         for turn in [8, 9] {
-            let program = Plan::of_turn(seed, turn, true, &[]).script().program;
+            let program = ProgramPlan::of_turn(seed, turn, true, &[]).script().program;
             let result = judge_program(&*runner::model(&model), &program, 0, &Options::new()).await;
             let failure = result.unwrap().failure;
             assert!(failure.is_none(), "seed {seed}, turn {turn}: {failure:?}");

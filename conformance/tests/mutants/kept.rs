@@ -14,7 +14,7 @@ pub mod profile;
 use libtest_mimic::Trial;
 use lookback_cases::case::paths::RecoveryPath;
 use lookback_check::check::Promise;
-use lookback_check::report::promises::{Answer, Row};
+use lookback_check::report::promises::{Answer, PromiseRow};
 use lookback_mutants::promises as defects;
 
 use crate::prelude::*;
@@ -150,7 +150,7 @@ fn named(mutants: &[Mutant]) -> Vec<(usize, Mutant)> {
     rows.chain(own).collect()
 }
 
-fn assert_is_broken(name: &str, row: &Row) {
+fn assert_is_broken(name: &str, row: &PromiseRow) {
     println!("{name}: {}", cell(row));
     let expected = match name {
         BLAMED_ON_THE_LIVE_TABLE => Answer::NotJudged,
@@ -172,7 +172,7 @@ fn assert_breaks_only(name: &str, subject: &dyn Subject, own: usize, others: &[u
             Clock::Movable,
         )),
     };
-    let is_own = |row: &&Row| row.id == Promise::all()[own].id;
+    let is_own = |row: &&PromiseRow| row.id == Promise::all()[own].id;
     assert_is_broken(name, rows.iter().find(is_own).unwrap());
     let shared = SHARED
         .iter()

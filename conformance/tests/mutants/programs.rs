@@ -11,7 +11,7 @@ use lookback_cases::corpus::Corpus;
 use lookback_cases::finding::RecoveryPath;
 use lookback_cases::run::Verdict;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
-use lookback_machine::{Feature, Plan, Script};
+use lookback_machine::{Feature, ProgramPlan, Script};
 use lookback_mutants::catalogue::stories::{empty_histories, names_arn};
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
@@ -118,7 +118,7 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     ];
     let trials = rows.map(|(defect, features, path)| {
         trial(format!("programs-catch-{}", defect.name), move || {
-            let plans = (0..PROGRAMS).map(|it| Plan::new(7, it, true));
+            let plans = (0..PROGRAMS).map(|it| ProgramPlan::new(7, it, true));
             assert_caught(&defect, plans, &features, path)
         })
     });
@@ -158,7 +158,7 @@ pub fn case_of(script: &Script, id: &str) -> Case {
 }
 
 /// Other features would only make the test slower.
-fn program(mut plan: Plan, features: &[Feature]) -> (Case, Script) {
+fn program(mut plan: ProgramPlan, features: &[Feature]) -> (Case, Script) {
     plan.features = features.iter().copied().collect();
     let script = plan.script();
     (case_of(&script, "recovery/0"), script)
@@ -171,7 +171,7 @@ fn faithful() -> Mutant {
 /// A history that is told apart does not follow restored tables, so only a program counts that passes on a faithful one.
 fn assert_caught(
     defect: &Mutant,
-    mut plans: impl Iterator<Item = Plan>,
+    mut plans: impl Iterator<Item = ProgramPlan>,
     features: &[Feature],
     path: RecoveryPath,
 ) {
@@ -209,7 +209,7 @@ fn one_early_program_has_every_value_and_one_every_write() {
         let features = [Feature::PointInTime, Feature::Transactions];
         assert_caught(
             &defect,
-            [Plan::new(7, number, false)].into_iter(),
+            [ProgramPlan::new(7, number, false)].into_iter(),
             &features,
             RecoveryPath::PointInTime,
         );
@@ -222,7 +222,7 @@ fn first_broken_clause(
     number: u64,
     features: &[Feature],
 ) -> Option<&'static str> {
-    let mut plan = Plan::new(7, number, false);
+    let mut plan = ProgramPlan::new(7, number, false);
     plan.features = features.iter().copied().collect();
     let script = plan.script();
     let result = control::judge(service, &[&case_of(&script, "recovery/0")]).remove(0);

@@ -20,7 +20,7 @@ use lookback_cases::finding::Tier;
 use lookback_cases::run::CaseResult;
 use lookback_check::check::SmokeProfile;
 use lookback_check::cli::{CheckArgs, Profile};
-use lookback_check::report::paths::{self, Row};
+use lookback_check::report::paths::{self, PathsRow};
 use lookback_client::{Need, RawAnswer, Request, Target, Unreachable};
 use lookback_in_process::model::Model;
 use lookback_reference::Settings;
@@ -331,7 +331,7 @@ pub fn trials(
             let verdicts: Expectations = serde_json::from_str(&text).unwrap();
             // The profile has no cases about the live table alone, whose cell follows the service's name.
             let table = |corpus| {
-                let text = paths::markdown(&[Row::of_expectations(corpus, &verdicts)]);
+                let text = paths::markdown(&[PathsRow::of_expectations(corpus, &verdicts)]);
                 let cells = text.lines().last().unwrap().split(" | ").skip(2);
                 // The profile stops at a path's first defect, which may be either of these.
                 Vec::from_iter(cells.map(|it| it.replace("no data", "wrong data")))

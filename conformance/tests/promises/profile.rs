@@ -8,7 +8,7 @@ use lookback_cases::expectations::standing::Rules;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Options};
 use lookback_check::check::Promise;
-use lookback_check::report::promises::{Answer, Row};
+use lookback_check::report::promises::{Answer, PromiseRow};
 use lookback_check::report::{Report, RunInfo, TargetReport};
 use lookback_client::{Need, Target};
 use lookback_engine::judge_many;
@@ -116,7 +116,7 @@ pub fn report(runs: &[CaseResult]) -> Report {
     Report::of_results(&CORPUS, runs, &criteria, info)
 }
 
-pub fn rows(runs: &[CaseResult]) -> Vec<Row> {
+pub fn rows(runs: &[CaseResult]) -> Vec<PromiseRow> {
     lookback_check::report::promises::rows(&CORPUS, &report(runs))
 }
 
@@ -127,7 +127,7 @@ pub fn sample(rows: impl IntoIterator<Item = usize>) -> Vec<&'static str> {
 }
 
 /// One row, from its cases up to the first that breaks it. The promise that it rests on is left out.
-pub fn row(subject: &dyn Subject, index: usize, clock: Clock) -> Row {
+pub fn row(subject: &dyn Subject, index: usize, clock: Clock) -> PromiseRow {
     let mut runs = Vec::new();
     for id in sample([index]) {
         runs.extend(run(subject, &[id], clock));
@@ -139,7 +139,7 @@ pub fn row(subject: &dyn Subject, index: usize, clock: Clock) -> Row {
 }
 
 /// The cell of a row.
-pub fn cell(row: &Row) -> String {
+pub fn cell(row: &PromiseRow) -> String {
     match &row.reason {
         Some(reason) => format!("{}: {reason}", row.answer.word()),
         None => row.answer.word().to_owned(),

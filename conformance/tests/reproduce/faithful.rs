@@ -18,13 +18,13 @@ const LOSES_ONLY_ITEM: Defect = |_, _, _, body| {
     retain_items(body, |_| !is_alone);
 };
 
-async fn failure(case: &Case, defect: Defect) -> Failure {
+async fn failure(case: &Case, defect: Defect) -> TrackedFailure {
     let findings = run(case.program().clone(), defect)
         .await
         .unwrap()
         .failure
         .unwrap();
-    Failure::all_of(&findings).remove(0)
+    TrackedFailure::all_of(&findings).remove(0)
 }
 
 async fn fails(shrunk: &Reproduction, defect: Defect) -> bool {

@@ -16,7 +16,7 @@ use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{RawAnswer, Request, Target};
 use lookback_in_process::model::Model;
 use lookback_reproduce::{
-    Failure, Limits, NotReproduced, Reproduction, files, on_model, reproduce, spelled_out,
+    Limits, NotReproduced, Reproduction, TrackedFailure, files, on_model, reproduce, spelled_out,
     test_of_whole_case,
 };
 use serde_json::{Value, json};
@@ -68,7 +68,7 @@ async fn run(program: Program, defect: Defect) -> Option<CaseResult> {
 }
 
 async fn shrunk(case: &Case, defect: Defect) -> Result<Reproduction, NotReproduced> {
-    let failure = Failure::all_of(
+    let failure = TrackedFailure::all_of(
         &run(case.program().clone(), defect)
             .await
             .unwrap()
@@ -243,7 +243,7 @@ const ADDS_ITEM: Defect = |_, _, _, body| {
 
 /// Shrinks a case on a service that has [`ADDS_ITEM`] only in the cases that meet a condition.
 async fn shrunk_while(case: &Case, condition: fn(&Value) -> bool) -> Value {
-    let failure = Failure::all_of(
+    let failure = TrackedFailure::all_of(
         &run(case.program().clone(), ADDS_ITEM)
             .await
             .unwrap()

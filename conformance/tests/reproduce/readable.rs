@@ -143,7 +143,7 @@ async fn shrunk_period(period_s_min: f64) -> String {
         .unwrap()
         .failure
         .unwrap();
-    let failure = Failure::all_of(&findings).remove(0);
+    let failure = TrackedFailure::all_of(&findings).remove(0);
     let shrunk = Box::pin(reproduce(&period(), &failure, LIMITS, service)).await;
     text(&shrunk.unwrap(), "CONSISTENCY-007")
 }
@@ -176,7 +176,7 @@ async fn a_test_that_would_always_be_skipped_is_not_written() {
         .unwrap()
         .failure
         .unwrap();
-    let mut failures = Failure::all_of(&findings).into_iter();
+    let mut failures = TrackedFailure::all_of(&findings).into_iter();
     let failure = failures
         .find(|it| it.finding.step.index == Some(6))
         .unwrap();

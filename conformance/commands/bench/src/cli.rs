@@ -43,7 +43,7 @@ const HEADLINE_MARKERS: (&str, &str) = ("<!-- speed:begin -->\n", "<!-- speed:en
 /// # Errors
 /// There is nothing to compare, a service does not respond, or a file cannot be read or written.
 pub async fn run(args: &BenchArgs) -> Result<u8, CommandError> {
-    let options = causes::Options {
+    let options = causes::GateOptions {
         command: "bench",
         expectations: None,
         update_expectations: false,

@@ -80,7 +80,7 @@ pub struct Report {
     pub cases: Vec<CaseReport>,
     /// Only a run of `--profile promises` has them.
     #[serde(skip)]
-    pub promises: Vec<promises::Row>,
+    pub promises: Vec<promises::PromiseRow>,
 }
 
 /// One capability.

@@ -25,15 +25,15 @@ use lookback_cases::run::CaseResult;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::CommandError;
 use lookback_engine::baseline::{Driver, Listing, Logs, Repeater as _, Rules};
-use lookback_gate::baseline::{Entry, Standing};
+use lookback_gate::baseline::{BaselineStanding, Entry};
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
 
-use crate::judge::recovery::Summary;
+use crate::judge::recovery::RecoverySummary;
 use crate::run::lock;
-use crate::settings::{CampaignControl, Plan};
+use crate::settings::{CampaignControl, ItemSettings};
 pub use build::Build;
-use build::{Run, Sample};
+use build::{Sample, SampleResult};
 use repeat::Recipe;
 pub use shrink::Saved;
 
@@ -43,9 +43,9 @@ pub struct Builds<'a> {
     baseline: &'a Build,
     /// The lowest severity that counts.
     tier: Tier,
-    plan: &'a Plan,
+    plan: &'a ItemSettings,
     control: &'a CampaignControl,
-    driver: Driver<'static, Run>,
+    driver: Driver<'static, SampleResult>,
     state: Mutex<State>,
 }
 
@@ -56,7 +56,7 @@ struct State {
     /// The position in `recipes` at which the present search began.
     search_start: usize,
     /// The entries of the report so far, one for each standing, tier and title.
-    entries: BTreeMap<(Standing, Tier, String), Entry>,
+    entries: BTreeMap<(BaselineStanding, Tier, String), Entry>,
     /// How many recoveries were judged on both builds.
     compared_recoveries: u64,
     /// How many calls of item programs were judged on both builds.
@@ -71,7 +71,7 @@ impl State {
 
     /// Adds an entry for something that could not be decided, with the reason.
     fn add_undecided(&mut self, title: &str, why: String) {
-        let entry = Entry::new(Standing::Undecided, title).with("why", why);
+        let entry = Entry::new(BaselineStanding::Undecided, title).with("why", why);
         // The most severe tier puts it first among the undecided entries.
         self.add(Tier::Data, entry);
     }
@@ -81,11 +81,13 @@ impl State {
         let worse = self
             .entries
             .values()
-            .filter(|it| it.standing == Standing::Worse);
+            .filter(|it| it.standing == BaselineStanding::Worse);
         let worse_titles = BTreeSet::from_iter(worse.map(|it| &it.title));
         let is_informative = |entry: &&Entry| {
-            matches!(entry.standing, Standing::Worse | Standing::Better)
-                || !worse_titles.contains(&entry.title)
+            matches!(
+                entry.standing,
+                BaselineStanding::Worse | BaselineStanding::Better
+            ) || !worse_titles.contains(&entry.title)
         };
         self.entries
             .values()
@@ -101,7 +103,7 @@ impl<'a> Builds<'a> {
         change: &'a Build,
         baseline: &'a Build,
         tier: Tier,
-        plan: &'a Plan,
+        plan: &'a ItemSettings,
         control: &'a CampaignControl,
     ) -> Self {
         let listing = if plan.keeps_going {
@@ -210,11 +212,11 @@ impl<'a> Builds<'a> {
 
     /// The coverage of the run: which ways of recovering items, injected faults and item programs were judged. Both arguments describe the
     /// runs on the change.
-    pub fn evidence(summary: &Summary, item_program_count: u64) -> Evidence {
+    pub fn evidence(summary: &RecoverySummary, item_program_count: u64) -> Evidence {
         crate::judge::exploration::coverage(summary, item_program_count)
     }
 
-    /// The entries of the comparison report. Each has a [`Standing`], such as `Worse` for a regression. `has_recovery` says whether any
+    /// The entries of the comparison report. Each has a [`BaselineStanding`], such as `Worse` for a regression. `has_recovery` says whether any
     /// recovery program has run, and `has_items` whether the user has asked for item programs.
     pub async fn entries(&self, has_recovery: bool, has_items: bool) -> Vec<Entry> {
         let mut clock_errors = Vec::new();
@@ -225,13 +227,13 @@ impl<'a> Builds<'a> {
         let mut entries = self.state().informative_entries();
         if !clock_errors.is_empty() {
             // If a service's clock no longer advances as told, correct items look wrong, so no regression can be trusted.
-            entries.retain(|it| it.standing != Standing::Worse);
+            entries.retain(|it| it.standing != BaselineStanding::Worse);
         }
         for error in clock_errors {
-            entries.push(Entry::new(Standing::Undecided, error));
+            entries.push(Entry::new(BaselineStanding::Undecided, error));
         }
         if let Some(why) = self.why_incomplete(has_recovery, has_items) {
-            entries.push(Entry::new(Standing::Undecided, why));
+            entries.push(Entry::new(BaselineStanding::Undecided, why));
         }
         entries
     }

@@ -30,15 +30,15 @@ use lookback_command::{CommandError, print};
 use lookback_gate::causes::{self, Gate};
 use lookback_reporting::incidents::IncidentLog;
 
-use crate::judge::expectations::Expectations;
+use crate::judge::expectations::ExpectedCauses;
 use crate::judge::exploration::Exploration;
 use crate::judge::items::known::{KnownCauses, Matchers};
-use crate::judge::recovery::Summary;
+use crate::judge::recovery::RecoverySummary;
 use crate::report::{corpus, table};
 use crate::search::regressions::load_regressions;
 use args::ExploreArgs;
 use saved::Failures;
-use services::Service;
+use services::OpenedService;
 
 /// A seed that is taken from the time stays below this, so that it is easy to type.
 const SEED_LIMIT: u64 = 1_000_000;
@@ -47,14 +47,14 @@ const EXIT_SUCCESS: u8 = 0;
 
 /// Renders the table that counts the right and wrong results of each kind of backup, restore and export. The caller supplies it,
 /// because the table belongs to the command `check`.
-pub type TableOfPaths = fn(&Summary) -> String;
+pub type RenderPaths = fn(&RecoverySummary) -> String;
 
 /// Runs the command, and returns its exit status: 0 no new difference, 1 a new difference, 3 not everything was compared,
 /// 130 interrupted.
 ///
 /// # Errors
 /// An option, a file or a service is unusable.
-pub async fn run(args: &ExploreArgs, table_of_paths: TableOfPaths) -> Result<u8, CommandError> {
+pub async fn run(args: &ExploreArgs, table_of_paths: RenderPaths) -> Result<u8, CommandError> {
     let corpus_source = Source::find(args.corpus.as_deref())?;
     if args.known {
         print_known(&corpus_source, args.into.as_deref())?;
@@ -68,12 +68,12 @@ pub async fn run(args: &ExploreArgs, table_of_paths: TableOfPaths) -> Result<u8,
     let (known, matchers) = corpus::load(&corpus_source, args.target.as_deref())?;
     let gate_files = open_gate_files(args)?;
     let expectations = match gate_files.file_to_read()? {
-        Some(path) => Expectations::read(path)?,
-        None => Expectations::default(),
+        Some(path) => ExpectedCauses::read(path)?,
+        None => ExpectedCauses::default(),
     };
     // Only unexpected differences that are at least as severe as `--tier` fail the run.
     let matchers = matchers.with_gate(args.gate(&expectations));
-    let mut session = Session {
+    let mut session = ExploreCommand {
         args,
         corpus_source,
         known,
@@ -98,7 +98,7 @@ pub async fn run(args: &ExploreArgs, table_of_paths: TableOfPaths) -> Result<u8,
 
 /// Checks the files that the run will read and write, so that a wrong path is reported before the work starts.
 fn open_gate_files(args: &ExploreArgs) -> Result<Gate<'_>, CommandError> {
-    let options = causes::Options {
+    let options = causes::GateOptions {
         command: "explore",
         expectations: args.expectations.as_ref(),
         update_expectations: args.update_expectations,
@@ -108,16 +108,16 @@ fn open_gate_files(args: &ExploreArgs) -> Result<Gate<'_>, CommandError> {
 }
 
 /// One invocation of `lookback explore`: its options, and the contents of the files that they name.
-struct Session<'a> {
+struct ExploreCommand<'a> {
     args: &'a ExploreArgs,
     corpus_source: Source,
     /// The differences that the corpus has already classified for `--target`.
     known: KnownCauses,
     /// The differences that the file of `--expectations` lists as expected.
-    expectations: Expectations,
+    expectations: ExpectedCauses,
     /// Collects the results for the JUnit report and for `--update-expectations`, and writes those files when it is closed.
     gate_files: Gate<'a>,
-    table_of_paths: TableOfPaths,
+    table_of_paths: RenderPaths,
     /// The crashes of the service, and its work that never ends. If two builds are compared, this is the log of the changed build.
     incidents: IncidentLog,
     /// The same for the baseline build. It stays empty if there is none.
@@ -136,7 +136,7 @@ struct Inputs {
     matchers: Matchers,
 }
 
-impl Session<'_> {
+impl ExploreCommand<'_> {
     /// `--report`: reclassifies the report of an earlier run with the current options and known differences.
     fn classify_again(&mut self, path: &Path, matchers: &Matchers) -> Result<u8, CommandError> {
         let mut run = Exploration::read(path)?;
@@ -189,7 +189,7 @@ impl Session<'_> {
         if args.has_baseline() {
             return Box::pin(self.explore_against_baseline(inputs)).await;
         }
-        let target = Service::open(
+        let target = OpenedService::open(
             args.start_cmd.as_deref(),
             args.at.clone(),
             args,

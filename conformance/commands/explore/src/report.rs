@@ -1,7 +1,7 @@
 //! Formats the results of a run for the command. This file has the text about item programs, which send the same requests to a target
 //! and a reference service. The submodules have the other parts.
 //!
-//! Differences between the two services are grouped into classes, called [causes](crate::judge::items::difference::Cause). A cause is
+//! Differences between the two services are grouped into classes, called [causes](crate::judge::items::difference::ItemCause). A cause is
 //! classified if it matches an entry in the target's file of known differences ([`KnownCauses`]). A *gap* is something that the run has
 //! left untested or undecided, such as a request parameter that no program has used.
 
@@ -19,7 +19,7 @@ use lookback_command::counted;
 
 use crate::judge::items::coverage::CallCounts;
 use crate::judge::items::known::KnownCauses;
-pub use crate::judge::items::results::{CauseReport, Report, RunInfo, VERSION};
+pub use crate::judge::items::results::{CauseReport, ItemReport, ItemRunInfo, VERSION};
 
 /// The lower bound on the duration when the rate of steps is computed, to avoid dividing by zero.
 const DURATION_S_MIN: f64 = 1e-9;
@@ -27,7 +27,7 @@ const DURATION_S_MIN: f64 = 1e-9;
 /// The text report truncates each request and response to this many characters.
 const SHOWN_CHARS_MAX: usize = 600;
 
-impl Report {
+impl ItemReport {
     /// The summary lines about item programs: how much ran, and what was not judged.
     pub(crate) fn outline(&self) -> String {
         let mut text = String::new();

@@ -27,7 +27,7 @@ use lookback_reproduce::files::Folder;
 
 pub(crate) use case_file::is_as_saved;
 pub use drafts::Drafts;
-pub(crate) use entry::Entry;
+pub(crate) use entry::FailingProgram;
 pub use event::{SaveEvent, SaveOutcome};
 pub(crate) use failure_id::has_failure_id;
 pub use saver::Saver;
@@ -37,7 +37,7 @@ const DEFAULT_TARGET: &str = "explored";
 /// Which findings are saved, and where.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct Options {
+pub struct SaveOptions {
     /// The folder for the cases. The default is `traces` in the corpus folder, or else in the working directory.
     pub folder: Option<PathBuf>,
     /// The name of the explored service, for the file names of item programs. The default is `explored`.
@@ -61,7 +61,7 @@ pub struct Options {
     pub(crate) spares_corpus: bool,
 }
 
-impl Options {
+impl SaveOptions {
     pub(crate) fn target(&self) -> &str {
         self.target.as_deref().unwrap_or(DEFAULT_TARGET)
     }
@@ -94,12 +94,12 @@ pub(crate) fn origin(seed: u64) -> String {
 
 /// The progress of the finding that is being shrunk, for the progress display.
 #[derive(Default)]
-pub struct Progress {
+pub struct ShrinkProgress {
     tries: AtomicU64,
     steps_left: AtomicU64,
 }
 
-impl Progress {
+impl ShrinkProgress {
     pub(crate) fn note(&self, tries: u32, steps_left: usize) {
         self.tries.store(tries.into(), Ordering::Relaxed);
         self.steps_left.store(steps_left as u64, Ordering::Relaxed);

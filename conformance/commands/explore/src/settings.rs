@@ -1,8 +1,8 @@
 //! The settings of a run, which `cli` derives from the options and all other modules read.
 //!
 //! - [`Settings`] is for recovery programs, which back up, restore, export and import tables.
-//! - [`Plan`] and [`CampaignControl`] are for item programs, which read and write items. A run of those is a *campaign*.
-//! - [`Gate`] decides for both kinds which differences fail the run.
+//! - [`ItemSettings`] and [`CampaignControl`] are for item programs, which read and write items. A run of those is a *campaign*.
+//! - [`FailingCauses`] decides for both kinds which differences fail the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -42,7 +42,7 @@ pub struct Settings {
     /// programs of an earlier one, even if some of these features have been repaired since.
     pub avoided: BTreeMap<String, Support>,
     /// Decides which differences fail the run.
-    pub gate: Gate,
+    pub gate: FailingCauses,
     /// State that all cases share: the capabilities declared missing, and the interrupt flag.
     pub shared: Arc<Shared>,
     pub policy: Policy,
@@ -73,7 +73,7 @@ impl Default for Settings {
             wait_s_max: 75,
             has_small_data: false,
             avoided: BTreeMap::new(),
-            gate: Gate::default(),
+            gate: FailingCauses::default(),
             shared: Arc::default(),
             policy: Policy {
                 compares_fields: true,
@@ -100,7 +100,7 @@ pub enum Support {
 
 /// The settings of the item programs of a run.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct ItemSettings {
     /// The seed of the programs.
     pub seed: u64,
     /// The minimum number of calls to compare.
@@ -113,7 +113,7 @@ pub struct Plan {
     pub programs: program::Programs,
 }
 
-impl Plan {
+impl ItemSettings {
     /// The program with this number, before any shrinking.
     pub(crate) fn program(&self, number: u64) -> program::Program {
         // The generator returns a tree of ever simpler programs, as proptest does. Its current value is at first the whole program.
@@ -155,7 +155,7 @@ impl CampaignControl {
 
 /// Decides which classes of differences (*causes*) fail a run. By default, all do. Most fields come from the file of `--expectations`.
 #[derive(Clone, Debug, Default)]
-pub struct Gate {
+pub struct FailingCauses {
     /// The lowest severity that fails a run.
     pub(crate) tier: Tier,
     /// The causes that are expected, and so never fail a run.
@@ -175,7 +175,7 @@ pub struct Gate {
     pub(crate) has_expectations: bool,
 }
 
-impl Gate {
+impl FailingCauses {
     /// Whether a difference of this weight has the evidence to fail the run.
     pub(crate) fn counts(&self, weight: Weight) -> bool {
         weight.fails(Strictness {

@@ -14,24 +14,24 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use lookback_traffic::program::tree::ValueTree as _;
 use lookback_traffic::program::{Program, program};
 
-use crate::judge::items::Pair;
-use crate::judge::items::difference::Cause;
-use crate::judge::items::execute::Difference;
-use crate::settings::Plan;
+use crate::judge::items::ServicePair;
+use crate::judge::items::difference::ItemCause;
+use crate::judge::items::execute::DifferingStep;
+use crate::settings::ItemSettings;
 
 /// The smallest program found, and what differs in it.
 #[derive(Clone, Debug)]
-pub struct Shrunk {
+pub struct ShrunkItemProgram {
     pub program: Program,
     /// The difference that it shows.
-    pub difference: Difference,
+    pub difference: DifferingStep,
     /// How many programs were tried.
     pub tries: u32,
 }
 
-impl Shrunk {
+impl ShrunkItemProgram {
     /// A program that is not shrunk, except that it ends at its difference.
-    pub(crate) fn as_found(difference: Difference, mut program: Program) -> Self {
+    pub(crate) fn as_found(difference: DifferingStep, mut program: Program) -> Self {
         truncate_after(&mut program, difference.step);
         Self {
             program,
@@ -51,25 +51,25 @@ pub(crate) fn truncate_after(program: &mut Program, request_index: usize) {
 /// Regenerates the failing program from its number, and tries up to `tries_max` smaller ones. Returns `None` if no
 /// difference of the class `cause` occurs again. `pair` holds the two services, and `plan` the generator's settings.
 pub async fn shrink(
-    pair: &Pair,
-    plan: &Plan,
+    pair: &ServicePair,
+    plan: &ItemSettings,
     program_number: u64,
-    cause: &Cause,
+    cause: &ItemCause,
     tries_max: u32,
-) -> Option<Shrunk> {
+) -> Option<ShrunkItemProgram> {
     let never_stops = || false;
     shrink_until(pair, plan, program_number, cause, tries_max, never_stops).await
 }
 
 /// Like [`shrink`], but returns the smallest program so far once `stops` says so.
 pub(crate) async fn shrink_until(
-    pair: &Pair,
-    plan: &Plan,
+    pair: &ServicePair,
+    plan: &ItemSettings,
     program_number: u64,
-    cause: &Cause,
+    cause: &ItemCause,
     tries_max: u32,
     stops: impl Fn() -> bool,
-) -> Option<Shrunk> {
+) -> Option<ShrunkItemProgram> {
     // This is proptest's search: `simplify` moves the tree to a smaller program, and `complicate` steps back if that has lost the
     // difference. Each returns false when it has nothing left to try.
     let mut tree = program(plan.programs, plan.seed, program_number);
@@ -91,14 +91,18 @@ pub(crate) async fn shrink_until(
             None => tree.complicate(),
         };
     }
-    Some(Shrunk {
+    Some(ShrunkItemProgram {
         tries,
-        ..Shrunk::as_found(difference, best)
+        ..ShrunkItemProgram::as_found(difference, best)
     })
 }
 
 /// Runs a program on both services, and returns its first difference with this cause.
-async fn difference_in(program: &Program, pair: &Pair, cause: &Cause) -> Option<Difference> {
+async fn difference_in(
+    program: &Program,
+    pair: &ServicePair,
+    cause: &ItemCause,
+) -> Option<DifferingStep> {
     static NEXT_ID: AtomicU64 = AtomicU64::new(0);
     let table_name_tag = format!("s{}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
     let result = pair.run(program, &table_name_tag).await;

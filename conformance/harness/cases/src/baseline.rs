@@ -1,6 +1,6 @@
 //! Compares the runs of one case on two builds of a service.
 //!
-//! [`Examined`] turns the [trail](crate::verdict::Trail) and the findings of a run into [`Results`], which say what is worse.
+//! [`CheckedRun`] turns the [trail](crate::verdict::Trail) and the findings of a run into [`CheckResults`], which say what is worse.
 
 pub mod cause;
 mod jobs;
@@ -13,24 +13,24 @@ use std::sync::Arc;
 use crate::case::Case;
 use crate::finding::{Finding, Kind, Tier, WrongPart};
 pub use crate::verdict::trail::CheckId;
-use crate::verdict::trail::{Ending, Subject};
+use crate::verdict::trail::{CheckSubject, RunEnding};
 use crate::verdict::{CaseResult, Trail, Verdict};
 use crate::words::{self, plain_names};
-use lookback_gate::baseline::table::{Loss, Row};
+use lookback_gate::baseline::table::{BaselineRow, Loss};
 pub use places::is_selective;
 use places::{FORMAT, ITEMS};
-pub use results::{Checked, Difference, Results};
+pub use results::{CheckResults, CheckedResult, WorseResult};
 
 /// One thing that a run gets wrong.
 #[derive(Clone, Debug)]
-pub struct Defect {
+pub struct RunDefect {
     /// What has found it, perhaps among others.
     pub finding: Arc<Finding>,
     /// Its position among the parts of that finding, if it is one of them.
     part: Option<usize>,
 }
 
-impl Defect {
+impl RunDefect {
     fn part(&self) -> Option<&WrongPart> {
         self.finding.parts.get(self.part?)
     }
@@ -53,22 +53,26 @@ impl Defect {
 
 /// One run of a case, with the result of each of its checks.
 #[derive(Clone, Debug)]
-pub struct Examined {
+pub struct CheckedRun {
     pub run: CaseResult,
-    pub results: Results<Defect>,
+    pub results: CheckResults<RunDefect>,
 }
 
 /// Adds a finding to the result of its check.
-fn add_finding(checks: &mut BTreeMap<CheckId, Checked<Defect>>, finding: &Finding, trail: &Trail) {
+fn add_finding(
+    checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>,
+    finding: &Finding,
+    trail: &Trail,
+) {
     // That a job has not returned its items is the defect of the step that has failed.
     if finding.kind == Kind::NotReturned {
         return;
     }
     let Some(tier) = finding.tier() else { return };
     let id = CheckId::of(finding);
-    let is_of_step = id.subject == Subject::Step;
+    let is_of_step = id.subject == CheckSubject::Step;
     let is_blocking = is_of_step && trail.blocking_steps.contains(&id.position);
-    let is_last = is_of_step && trail.ending == Some(Ending::At(id.position.clone()));
+    let is_last = is_of_step && trail.ending == Some(RunEnding::At(id.position.clone()));
     let is_status = finding.pointer().is_some_and(|it| it.ends_with("Status"));
     let has_failed = is_status && finding.got.string().is_some_and(|it| it == "FAILED");
     let is_incidental = id.is_incidental();
@@ -87,11 +91,16 @@ fn add_finding(checks: &mut BTreeMap<CheckId, Checked<Defect>>, finding: &Findin
     // A step that admits a loss is wrong as a whole.
     checked.admitted = checked.admitted.max(admitted);
     let part = None;
-    checked.add(Vec::new(), Row::Field, tier, Defect { finding, part });
+    checked.add(
+        Vec::new(),
+        BaselineRow::Field,
+        tier,
+        RunDefect { finding, part },
+    );
 }
 
 /// The result of each check that a run has made.
-fn checks_of(run: &CaseResult) -> BTreeMap<CheckId, Checked<Defect>> {
+fn checks_of(run: &CaseResult) -> BTreeMap<CheckId, CheckedResult<RunDefect>> {
     let trail = &run.trail;
     let mut checks = BTreeMap::new();
     // A run that has come to its end and has no verdict, such as by a clock that stood, has withdrawn all its results.
@@ -120,9 +129,9 @@ fn checks_of(run: &CaseResult) -> BTreeMap<CheckId, Checked<Defect>> {
     checks
 }
 
-impl Examined {
+impl CheckedRun {
     pub fn new(run: CaseResult) -> Self {
-        let results = Results {
+        let results = CheckResults {
             checks: checks_of(&run),
             omitted: run.trail.omitted_indexes.clone(),
             calls: run.trail.calls.clone(),
@@ -134,12 +143,12 @@ impl Examined {
     pub fn is_unfinished(&self) -> bool {
         let is_wrong = |position: &String| {
             let checked = self.results.checks.get(&CheckId::of_step(position));
-            checked.is_some_and(Checked::is_wrong)
+            checked.is_some_and(CheckedResult::is_wrong)
         };
         match &self.run.trail.ending {
             _ if self.is_indeterminate() => true,
-            Some(Ending::At(position)) => !is_wrong(position),
-            Some(Ending::PreconditionUnmet) => true,
+            Some(RunEnding::At(position)) => !is_wrong(position),
+            Some(RunEnding::PreconditionUnmet) => true,
             Some(_) => false,
             None => self.results.checks.is_empty(),
         }
@@ -148,13 +157,13 @@ impl Examined {
     /// Whether the run has ended for a reason that says nothing about the service, such as a time-out.
     pub fn is_indeterminate(&self) -> bool {
         self.run.verdict == Verdict::Indeterminate
-            || self.run.trail.ending == Some(Ending::Indeterminate)
+            || self.run.trail.ending == Some(RunEnding::Indeterminate)
     }
 
     /// Whether the run is unfinished, and lacks results that the other has.
     pub fn is_behind(&self, other: &Self) -> bool {
         // A repair may reject a step on the way to a behaviour that neither build has.
-        let loses_nothing = self.run.trail.ending == Some(Ending::PreconditionUnmet)
+        let loses_nothing = self.run.trail.ending == Some(RunEnding::PreconditionUnmet)
             && !other.is_right_beyond(self);
         self.is_unfinished() && !loses_nothing && !self.results.has_come_as_far_as(&other.results)
     }

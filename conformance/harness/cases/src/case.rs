@@ -36,7 +36,7 @@ use std::ops::{Deref, DerefMut};
 
 use serde_json::Value;
 
-use crate::program::{Kind, Program};
+use crate::program::{Program, ProgramKind};
 pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
 pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 
@@ -84,7 +84,7 @@ impl Case {
         &self.program
     }
 
-    pub fn kind(&self) -> Kind {
+    pub fn kind(&self) -> ProgramKind {
         self.program.kind
     }
 

@@ -35,10 +35,10 @@ mod writes;
 pub(crate) use files::times_of;
 pub(crate) use shadow::Shadow;
 
-use crate::finding::{Assertion, FROM_MODEL, Finding, Source};
+use crate::finding::{Assertion, FROM_MODEL, Finding, VariableSource};
 use crate::verdict::trail::NotCompared;
 
-pub(crate) enum Comparison {
+pub(crate) enum FieldComparison {
     Equal,
     /// With the differences that are new to the program.
     Different(Vec<Finding>),

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use crate::story::Told;
 pub use crate::verdict::Verdict;
 use crate::verdict::reason::{Reason, ReasonKind};
-pub use assertion::{Assertion, FROM_MODEL, Source};
+pub use assertion::{Assertion, FROM_MODEL, VariableSource};
 pub use checksum::{checksum, mask_volatile};
 pub use harm::Harm;
 pub use insight::Insight;

@@ -31,10 +31,10 @@ use serde_json::Value;
 
 use crate::finding::{Findings, StepId};
 use crate::story::S3File;
-use crate::transcript::evidence::Evidence;
+use crate::transcript::evidence::TableEvidence;
 use crate::verdict::Observed;
 use crate::verdict::reason::{Reason, ReasonKind};
-use crate::verdict::trail::{Exchange, NotCompared, Subject};
+use crate::verdict::trail::{CheckSubject, NotCompared, TrailExchange};
 use mismatches::Mismatches;
 
 #[derive(Debug, Default)]
@@ -47,7 +47,7 @@ pub struct Journal {
 #[derive(Debug)]
 pub enum Fact {
     /// One try of a request, whichever part of the run has sent it.
-    Call(Call),
+    Call(SentCall),
     /// A step is about to send this request. This is noted once, whereas each try is a `Call`.
     Requested(Arc<lookback_client::Request>),
     /// The response to the last try of the preceding `Requested`.
@@ -71,12 +71,12 @@ pub enum Fact {
     /// replay the run.
     Input(String, Value),
     /// Something that the [transcript](crate::transcript) needs to know.
-    Evidence(Evidence),
+    Evidence(TableEvidence),
     /// The request and the response by which the step is judged.
-    Exchange(Exchange),
-    /// A check has run, and the [`Subject`] says what it has examined. It has passed unless a `Wrong` says otherwise. The set has the keys,
+    Exchange(TrailExchange),
+    /// A check has run, and the [`CheckSubject`] says what it has examined. It has passed unless a `Wrong` says otherwise. The set has the keys,
     /// in their canonical text form, of the items that it could not judge.
-    Checked(Subject, BTreeSet<String>),
+    Checked(CheckSubject, BTreeSet<String>),
     /// The service has behaved differently from what was expected, and the case goes on.
     Wrong(Weight, Findings),
     /// A response that is not judged, because the right one is not known.
@@ -124,7 +124,7 @@ pub enum Fact {
 
 /// One try of a request.
 #[derive(Debug)]
-pub struct Call {
+pub struct SentCall {
     pub sender: Sender,
     pub operation: String,
     pub is_ok: bool,
@@ -197,8 +197,8 @@ pub enum Suspension {
     Poll { polled_s: f64, within_s: f64 },
 }
 
-impl From<Evidence> for Fact {
-    fn from(evidence: Evidence) -> Self {
+impl From<TableEvidence> for Fact {
+    fn from(evidence: TableEvidence) -> Self {
         Self::Evidence(evidence)
     }
 }

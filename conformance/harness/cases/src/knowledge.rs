@@ -1,7 +1,7 @@
 //! What we know about each member of a request or a response, and about each error: the rule that it follows, and the outcomes that
 //! this allows.
 //!
-//! `corpus/api/fields.txt` has a row for each of these [`Subject`]s. Where we doubt that DynamoDB answers as the reference model does,
+//! `corpus/api/fields.txt` has a row for each of these [`ApiSubject`]s. Where we doubt that DynamoDB answers as the reference model does,
 //! the row allows a set of outcomes. Anything else breaks the rule of the row, which a story or a test then cites.
 //!
 //! | module | job |
@@ -31,8 +31,8 @@ pub use changes::{States, expect_nearest_state};
 pub use citation::{NeededCall, rule_of_files, rule_of_finding, rule_of_items, rule_of_shrunk};
 pub(crate) use differences::is_unknown_member;
 pub use differences::{
-    Call, Deviation, Outcome, rule_of_operation, rule_of_request, ruling_of_error,
-    ruling_of_member, ruling_of_message, ruling_of_outcomes, ruling_of_spelling,
+    AnswerKind, DifferingRequest, MemberDeviation, rule_of_operation, rule_of_request,
+    ruling_of_error, ruling_of_member, ruling_of_message, ruling_of_outcomes, ruling_of_spelling,
 };
 pub use doubts::{Proviso, is_allowed};
 pub(crate) use loss::rule_of_loss;
@@ -47,7 +47,7 @@ use crate::corpus::{Clause, Corpus, Source};
 /// A `path` has the names from the top of the body, without the indices of lists and the keys of maps, such as
 /// `TransactItems/Put/Item`. Attribute values have no members.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Subject {
+pub enum ApiSubject {
     Request {
         operation: String,
         path: String,
@@ -65,7 +65,7 @@ pub enum Subject {
 
 /// What a row says about its subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Ruling {
+pub enum RowRuling {
     /// The id of the clause or the record that the subject follows.
     Rule(&'static str),
     /// The service's outcome is among those that the row allows, for the reason in this sentence.
@@ -74,7 +74,7 @@ pub enum Ruling {
     UnknownMember,
 }
 
-impl Ruling {
+impl RowRuling {
     pub fn rule(self) -> Option<&'static str> {
         match self {
             Self::Rule(id) => Some(id),
@@ -83,7 +83,7 @@ impl Ruling {
     }
 }
 
-impl Subject {
+impl ApiSubject {
     pub fn operation(&self) -> &str {
         match self {
             Self::Request { operation, .. }
@@ -93,7 +93,7 @@ impl Subject {
     }
 }
 
-impl std::fmt::Display for Subject {
+impl std::fmt::Display for ApiSubject {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Request { operation, path } => write!(out, "{operation} request {path}"),

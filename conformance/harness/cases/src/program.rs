@@ -25,14 +25,14 @@ use crate::json::Json;
 use crate::margins::{EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S};
 pub use action::{Action, Call, Each, Group, Overlap, Restart, Round};
 pub use circumstances::{Circumstances, DAY_S};
-pub use kind::Kind;
+pub use kind::ProgramKind;
 pub(crate) use templates::Templates;
 
 /// The steps of a case, and what they need. A field that a case file also has means the same as there (`docs/cases.md`).
 #[derive(Clone, Debug, Default)]
 pub struct Program {
     pub id: String,
-    pub kind: Kind,
+    pub kind: ProgramKind,
     pub clauses: Vec<String>,
     pub needs: Vec<Need>,
     pub tables: BTreeMap<String, TableSpec>,

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use crate::case::{Case, load};
 use crate::finding::{Findings, Verdict};
 use crate::pattern::Difference;
-use crate::program::Kind;
+use crate::program::ProgramKind;
 use crate::verdict::{CaseResult, Observed};
 pub(crate) use reading::finding_of;
 
@@ -45,7 +45,7 @@ pub struct Failure {
 
 /// A [`CaseResult`] as a file holds it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct CaseRun {
+pub struct StoredResult {
     /// The case's id.
     pub id: String,
     /// The verdict.
@@ -67,7 +67,7 @@ pub struct CaseRun {
     pub took_s: f64,
 }
 
-impl From<&CaseResult> for CaseRun {
+impl From<&CaseResult> for StoredResult {
     fn from(it: &CaseResult) -> Self {
         Self {
             id: it.id.clone(),
@@ -81,8 +81,8 @@ impl From<&CaseResult> for CaseRun {
     }
 }
 
-impl From<&CaseRun> for CaseResult {
-    fn from(it: &CaseRun) -> Self {
+impl From<&StoredResult> for CaseResult {
+    fn from(it: &StoredResult) -> Self {
         Self {
             id: it.id.clone(),
             verdict: it.verdict,
@@ -106,7 +106,7 @@ impl Case {
     pub fn placeholder(id: &str) -> Self {
         let mut case = Self::default();
         case.id = id.to_owned();
-        case.kind = Kind::of_id(id);
+        case.kind = ProgramKind::of_id(id);
         case.title = "A case that is no longer in the catalogue".to_owned();
         case
     }

@@ -54,7 +54,7 @@ impl State {
 
 /// What a copy or an export has to hold.
 #[derive(Clone, Debug)]
-pub struct Source {
+pub struct CopySource {
     pub path: RecoveryPath,
     /// The states that it may be of, the earliest first: several if the request leaves the instant to the service, and none for
     /// an import of uploaded files or a table that the transcript has not seen.
@@ -67,7 +67,7 @@ pub struct Source {
 
 /// Items that a case has listed or generated.
 #[derive(Clone, Debug)]
-pub enum Items {
+pub enum KnownItems {
     Listed(Vec<Value>),
     Generated(Dataset),
 }
@@ -80,7 +80,7 @@ pub struct Table {
     /// Its keys and indexes, as the requests of the case define them.
     pub definition: Option<Value>,
     /// `None` for a *live table*, which CreateTable has made.
-    pub source: Option<Source>,
+    pub source: Option<CopySource>,
     /// For an imported table, the ARN of its import.
     pub import_arn: Option<String>,
     /// Whether its items may change without a write to it: they expire, or the service may confuse it with a namesake.
@@ -128,7 +128,7 @@ pub struct Transcript {
     backups: BTreeMap<String, Vec<State>>,
     /// For each ARN, the keys and indexes that its table had then.
     backup_definitions: BTreeMap<String, Value>,
-    exports: BTreeMap<String, Source>,
+    exports: BTreeMap<String, CopySource>,
     /// What each twin has shown; `None` if it could not be made or read.
     twins: BTreeMap<Twin, Option<Arc<Control>>>,
     /// A part of the ARNs of the other region's tables.
@@ -184,11 +184,11 @@ impl Transcript {
     }
 
     /// Where a table has its first items from; `None` for a live table.
-    pub fn source_of(&self, state: State) -> Option<&Source> {
+    pub fn source_of(&self, state: State) -> Option<&CopySource> {
         self.table(state)?.source.as_ref()
     }
 
-    pub fn source_of_export(&self, arn: &str) -> Option<&Source> {
+    pub fn source_of_export(&self, arn: &str) -> Option<&CopySource> {
         self.exports.get(arn)
     }
 

@@ -68,7 +68,7 @@ impl RerunPolicy {
 
 /// Why a program runs again after all first runs have ended, in the order in which that happens.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Reason {
+enum SecondRunReason {
     Crash,
     Throttle,
     NoVerdict,
@@ -92,22 +92,22 @@ impl Budget {
         }
     }
 
-    fn allows(&self, reason: Reason, waits_long: bool) -> bool {
+    fn allows(&self, reason: SecondRunReason, waits_long: bool) -> bool {
         let has_time = !self.time.is_zero();
         let may_still_pass = self.unexpected_count < UNEXPECTED_MAX;
         match reason {
-            Reason::Throttle | Reason::FlakyCase => true,
-            Reason::Crash => has_time || !waits_long,
-            Reason::NoVerdict => has_time,
-            Reason::OtherVerdict => has_time && may_still_pass,
+            SecondRunReason::Throttle | SecondRunReason::FlakyCase => true,
+            SecondRunReason::Crash => has_time || !waits_long,
+            SecondRunReason::NoVerdict => has_time,
+            SecondRunReason::OtherVerdict => has_time && may_still_pass,
             // An explanation changes no verdict, so it is not worth a long wait.
-            Reason::Failure => has_time && may_still_pass && !waits_long,
+            SecondRunReason::Failure => has_time && may_still_pass && !waits_long,
         }
     }
 }
 
 impl Engine {
-    fn reason(&self, ended: &Ended<'_>, were_requests_broken: bool) -> Option<Reason> {
+    fn reason(&self, ended: &Ended<'_>, were_requests_broken: bool) -> Option<SecondRunReason> {
         let (policy, result) = (&self.policy, &ended.run.result);
         // A case that was resumed has taken days.
         if result.verdict == Verdict::Pending || self.options.has_resumed(&result.id) {
@@ -119,12 +119,14 @@ impl Engine {
         let has_lost_connection = policy.repeats_lost_connections && result.lost_its_connection();
         let is_known_as_flaky = policy.repeats_often && ended.program.circumstances.runs > Some(1);
         Some(match result.verdict {
-            _ if met_crash && were_requests_broken => Reason::Crash,
-            _ if self.options.shared.is_throttled(&result.id) => Reason::Throttle,
-            Verdict::Indeterminate if is_questioned || has_lost_connection => Reason::NoVerdict,
-            Verdict::Fail if is_questioned => Reason::Failure,
-            Verdict::Pass if is_known_as_flaky => Reason::FlakyCase,
-            _ if is_questioned => Reason::OtherVerdict,
+            _ if met_crash && were_requests_broken => SecondRunReason::Crash,
+            _ if self.options.shared.is_throttled(&result.id) => SecondRunReason::Throttle,
+            Verdict::Indeterminate if is_questioned || has_lost_connection => {
+                SecondRunReason::NoVerdict
+            }
+            Verdict::Fail if is_questioned => SecondRunReason::Failure,
+            Verdict::Pass if is_known_as_flaky => SecondRunReason::FlakyCase,
+            _ if is_questioned => SecondRunReason::OtherVerdict,
             _ => return None,
         })
     }
@@ -154,7 +156,12 @@ impl Engine {
             let waits_long = self.waits_long(ended.program);
             if self.options.is_interrupted() || !budget.allows(reason, waits_long) {
                 self.withdraw_throttled_pass(&mut ended.run.result);
-            } else if waits_long && matches!(reason, Reason::NoVerdict | Reason::OtherVerdict) {
+            } else if waits_long
+                && matches!(
+                    reason,
+                    SecondRunReason::NoVerdict | SecondRunReason::OtherVerdict
+                )
+            {
                 together.push(Box::pin(self.second_run(reason, ended)));
             } else {
                 let started = Instant::now();
@@ -166,7 +173,11 @@ impl Engine {
         try_join_all(together).await.map(drop)
     }
 
-    async fn second_run(&self, reason: Reason, ended: &mut Ended<'_>) -> Result<(), TargetLost> {
+    async fn second_run(
+        &self,
+        reason: SecondRunReason,
+        ended: &mut Ended<'_>,
+    ) -> Result<(), TargetLost> {
         let (shared, first) = (&self.options.shared, ended.run.result.clone());
         let program = ended.program.under(Circumstances {
             time_of_day_s: first.trail.time_of_day_s,
@@ -174,19 +185,19 @@ impl Engine {
         });
         shared.note_second_run(Some(&program.id));
         ended.run.result = match reason {
-            Reason::Crash => self.isolate_crash(&program, first).await?,
-            Reason::Throttle => {
+            SecondRunReason::Crash => self.isolate_crash(&program, first).await?,
+            SecondRunReason::Throttle => {
                 shared.set_paced(&program.id, true);
                 let second = self.run_after(&program, &first).await?;
                 shared.set_paced(&program.id, false);
                 combined(first, second)
             }
-            Reason::NoVerdict | Reason::OtherVerdict => {
+            SecondRunReason::NoVerdict | SecondRunReason::OtherVerdict => {
                 let second = self.run_after(&program, &first).await?;
                 combined(first, second)
             }
-            Reason::Failure => self.explained(&program, &ended.run.company, first).await?,
-            Reason::FlakyCase => self.repeat_flaky_case(&program, first).await?,
+            SecondRunReason::Failure => self.explained(&program, &ended.run.company, first).await?,
+            SecondRunReason::FlakyCase => self.repeat_flaky_case(&program, first).await?,
         };
         shared.note_second_run(None);
         Ok(())

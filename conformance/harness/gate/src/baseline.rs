@@ -33,7 +33,7 @@ const GRAVE_IN_FULL_MAX: usize = 5;
 )]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "BaselineStanding")]
-pub enum Standing {
+pub enum BaselineStanding {
     /// The change gets it wrong and the baseline right, or the change gets it wrong in more places.
     Worse,
     /// It may be worse, or the change could not be judged where the baseline could.
@@ -52,7 +52,7 @@ pub enum Standing {
     LeftOut,
 }
 
-impl Standing {
+impl BaselineStanding {
     pub fn label(self) -> &'static str {
         match self {
             Self::Worse => "got worse",
@@ -79,7 +79,7 @@ pub struct Sides {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "BaselineEntry")]
 pub struct Entry {
-    pub standing: Standing,
+    pub standing: BaselineStanding,
     /// The cause in one line, without names or times.
     pub title: String,
     /// The ids of the cases that show it, the plainest first.
@@ -104,7 +104,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    pub fn new(standing: Standing, title: impl Into<String>) -> Self {
+    pub fn new(standing: BaselineStanding, title: impl Into<String>) -> Self {
         Self {
             standing,
             title: title.into(),
@@ -179,10 +179,10 @@ impl Comparison {
     pub fn resting_on(mut self, evidence: Evidence) -> Self {
         self.entries
             .extend(evidence.incidents().groups().iter().map(incidents::entry));
-        let is_red = !self.with(Standing::Worse).is_empty();
+        let is_red = !self.with(BaselineStanding::Worse).is_empty();
         let missing = evidence.missing().filter(|_| !is_red);
         self.entries.extend(missing.map(|[subject, why, remedy]| {
-            let entry = Entry::new(Standing::Undecided, subject);
+            let entry = Entry::new(BaselineStanding::Undecided, subject);
             entry.with("why", why).with("to do", remedy)
         }));
         Self { evidence, ..self }
@@ -192,42 +192,46 @@ impl Comparison {
     pub fn whole_evidence(&self) -> Evidence {
         let titles = |standing| self.with(standing).into_iter().map(|it| it.title.clone());
         let mut evidence = self.evidence.clone();
-        evidence.add_found(titles(Standing::Worse));
-        evidence.add_inconclusive(titles(Standing::Undecided));
+        evidence.add_found(titles(BaselineStanding::Worse));
+        evidence.add_inconclusive(titles(BaselineStanding::Undecided));
         evidence
     }
 
-    fn with(&self, standing: Standing) -> Vec<&Entry> {
+    fn with(&self, standing: BaselineStanding) -> Vec<&Entry> {
         let entries = self.entries.iter();
         entries.filter(|it| it.standing == standing).collect()
     }
 
     /// The entries that keep the gate from passing, the worst first.
     fn failing(&self) -> Vec<&Entry> {
-        [self.with(Standing::Worse), self.with(Standing::Undecided)].concat()
+        [
+            self.with(BaselineStanding::Worse),
+            self.with(BaselineStanding::Undecided),
+        ]
+        .concat()
     }
 
     /// The entries that are shown with all their facts.
     fn in_full(&self) -> Vec<&Entry> {
         let grave = self.grave().take(GRAVE_IN_FULL_MAX).collect();
-        [self.failing(), grave, self.with(Standing::Accepted)].concat()
+        [self.failing(), grave, self.with(BaselineStanding::Accepted)].concat()
     }
 
     /// The entries that pass, and that nobody should overlook.
     fn grave(&self) -> impl Iterator<Item = &Entry> {
-        self.with(Standing::NewlyVisible)
+        self.with(BaselineStanding::NewlyVisible)
             .into_iter()
             .filter(|it| it.is_grave)
     }
 
     /// The other entries, by standing.
-    fn passing(&self) -> impl Iterator<Item = (Standing, Vec<&Entry>)> {
+    fn passing(&self) -> impl Iterator<Item = (BaselineStanding, Vec<&Entry>)> {
         [
-            Standing::Better,
-            Standing::Different,
-            Standing::Unsteady,
-            Standing::NewlyVisible,
-            Standing::LeftOut,
+            BaselineStanding::Better,
+            BaselineStanding::Different,
+            BaselineStanding::Unsteady,
+            BaselineStanding::NewlyVisible,
+            BaselineStanding::LeftOut,
         ]
         .into_iter()
         .map(|standing| {
@@ -250,12 +254,12 @@ impl Comparison {
             _ => "NOT JUDGED",
         };
         let count = |standing| self.with(standing).len();
-        let mut text = format!("{verdict}: {} worse", count(Standing::Worse));
+        let mut text = format!("{verdict}: {} worse", count(BaselineStanding::Worse));
         if !self.is_one_sided {
-            text += &format!(", {} better", count(Standing::Better));
+            text += &format!(", {} better", count(BaselineStanding::Better));
         }
         text += " than the baseline";
-        for standing in [Standing::Undecided, Standing::Accepted] {
+        for standing in [BaselineStanding::Undecided, BaselineStanding::Accepted] {
             if count(standing) > 0 {
                 text += &format!("; {} {}", count(standing), standing.label());
             }
@@ -274,9 +278,9 @@ impl Comparison {
             class: format!("{command}/baseline"),
             name: format!("{}: {}", entry.standing.label(), entry.title),
             status: match entry.standing {
-                Standing::Worse => Status::Unexpected,
-                Standing::Undecided => Status::NotJudged,
-                Standing::Better => Status::Passed,
+                BaselineStanding::Worse => Status::Unexpected,
+                BaselineStanding::Undecided => Status::NotJudged,
+                BaselineStanding::Better => Status::Passed,
                 _ => Status::Expected,
             },
             kind: entry.standing.label().to_owned(),
@@ -345,7 +349,10 @@ impl Comparison {
 /// Tells CI that the builds could not be compared, so that no report of an earlier run stands for this one. The caller reports the
 /// error itself, which matters more than one of these files.
 pub fn publish_error(command: &str, junit: Option<&PathBuf>, error: &CommandError) {
-    let entry = Entry::new(Standing::Undecided, "the builds could not be compared");
+    let entry = Entry::new(
+        BaselineStanding::Undecided,
+        "the builds could not be compared",
+    );
     let comparison = Comparison {
         entries: vec![entry.with("why", error.to_string())],
         extent: "nothing".to_owned(),

@@ -22,7 +22,7 @@ const LINES_MAX: usize = 20;
 
 /// The options of a command that concern its gate.
 #[derive(Clone, Copy, Debug)]
-pub struct Options<'a> {
+pub struct GateOptions<'a> {
     pub command: &'static str,
     pub expectations: Option<&'a PathBuf>,
     pub update_expectations: bool,
@@ -32,7 +32,7 @@ pub struct Options<'a> {
 /// Collects the results of one invocation, and concludes it.
 #[derive(Debug)]
 pub struct Gate<'a> {
-    options: Options<'a>,
+    options: GateOptions<'a>,
     started: Instant,
     tests: Vec<Test>,
     unseen: BTreeSet<String>,
@@ -55,7 +55,7 @@ impl<'a> Gate<'a> {
     ///
     /// # Errors
     /// The expectations are to be updated, and cannot be written.
-    pub fn open(options: Options<'a>) -> Result<Self, CommandError> {
+    pub fn open(options: GateOptions<'a>) -> Result<Self, CommandError> {
         let updated = options.expectations.filter(|_| options.update_expectations);
         updated.map(|it| ensure_updatable(it)).transpose()?;
         Ok(Self {

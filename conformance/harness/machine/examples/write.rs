@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use lookback_cases::case::fault::Fault;
 use lookback_cases::json::Json;
-use lookback_machine::{Feature, Plan, Script, fixed_scripts};
+use lookback_machine::{Feature, ProgramPlan, Script, fixed_scripts};
 use serde_json::Value;
 
 const SEED_COUNT: u64 = 4;
@@ -68,7 +68,7 @@ fn print_checksums() {
         for number in 0..PROGRAMS_PER_SEED {
             // Bursts take long to draw, so only the first seed has them.
             let has_small_data = seed > 0;
-            let plan = Plan::new(seed, number, has_small_data);
+            let plan = ProgramPlan::new(seed, number, has_small_data);
             let with_fault = plan.clone().with_one_of(&faults);
             let on_real_clock = plan.clone().on_real_clock(REAL_CLOCK_WAIT_S);
             let name = format!("seed {seed}, program {number}");

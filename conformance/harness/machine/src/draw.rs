@@ -1,6 +1,6 @@
-//! Generates ("draws") the random programs that `explore` runs. The entry point is [`Plan::script`].
+//! Generates ("draws") the random programs that `explore` runs. The entry point is [`ProgramPlan::script`].
 //!
-//! A program uses only a few similar table names, keys and prefixes (its [`World`]), so that its operations often collide. The [`Plan`]
+//! A program uses only a few similar table names, keys and prefixes (its [`World`]), so that its operations often collide. The [`ProgramPlan`]
 //! selects one of four kinds of program:
 //!
 //! | kind | module | how its operations are chosen |
@@ -48,14 +48,14 @@ mod writes;
 
 pub(crate) use large::large_text;
 use lookback_traffic::rng::SeededRng;
-pub use plan::Plan;
+pub use plan::ProgramPlan;
 use world::World;
 
 use crate::machine::Purpose;
 use crate::operation::{Name, Operation};
 use crate::random::Random;
 use crate::refusal::PlannedRefusal;
-use crate::state::State;
+use crate::state::MachineState;
 use crate::{Feature, Known, Machine};
 
 /// A function that adds a few random operations to the program, usually on the given table.
@@ -79,9 +79,9 @@ struct Draw {
 }
 
 impl Draw {
-    fn new(plan: &Plan) -> Self {
+    fn new(plan: &ProgramPlan) -> Self {
         let mut rng = SeededRng::new(plan.seed, plan.number);
-        let mut state = State::new(plan.features.clone());
+        let mut state = MachineState::new(plan.features.clone());
         state.wait_s_left = plan.wait_s_max;
         Self {
             world: World::new(&mut rng, plan),
@@ -95,7 +95,7 @@ impl Draw {
         }
     }
 
-    fn state(&self) -> &State {
+    fn state(&self) -> &MachineState {
         &self.machine.state
     }
 

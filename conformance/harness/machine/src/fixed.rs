@@ -10,7 +10,7 @@ use crate::object::{ImportEncoding, ImportFormat};
 use crate::operation::{Operation, Setting};
 use crate::options::RequestOptions;
 use crate::sample::{TABLE, import, item, key, object, put, with_expiry, write_and_capture};
-use crate::state::State;
+use crate::state::MachineState;
 use crate::state::expiry::EXPIRES;
 use crate::{Feature, Machine, Path, Script};
 
@@ -60,13 +60,13 @@ pub fn fixed_scripts() -> Vec<(String, Script)> {
     for scenario in SCENARIOS {
         for &path in scenario.paths {
             let name = format!("{}-{}", name_of(path), scenario.name);
-            let machine = Machine::new(Purpose::Fixed, State::new([Feature::of_path(path)]));
+            let machine = Machine::new(Purpose::Fixed, MachineState::new([Feature::of_path(path)]));
             scripts.push((name, machine.run((scenario.operations)(path))));
         }
     }
     // These are about the live table, and take no path.
     for (name, operations) in expiry::fixed_scenarios() {
-        let machine = Machine::new(Purpose::Fixed, State::default());
+        let machine = Machine::new(Purpose::Fixed, MachineState::default());
         scripts.push((name.to_owned(), machine.run(operations)));
     }
     scripts

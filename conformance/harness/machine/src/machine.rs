@@ -9,7 +9,7 @@ use lookback_cases::program::{Action, Call, Program};
 use crate::apply::PlannedFault;
 use crate::late_copies::remove_harmful_disconnects;
 use crate::operation::{Name, Operation};
-use crate::state::State;
+use crate::state::MachineState;
 use crate::step::{call_by_name, status, variable};
 use crate::{Feature, Origin, Path, Script, precondition};
 
@@ -33,7 +33,7 @@ pub(crate) enum Purpose {
 pub(crate) struct Machine {
     purpose: Purpose,
     /// What a correct service holds after the steps so far.
-    pub state: State,
+    pub state: MachineState,
     pub program: Program,
     /// For each step of the program, the operation that it comes from and what it checks.
     pub origins: Vec<Origin>,
@@ -55,7 +55,7 @@ pub(crate) struct Machine {
 }
 
 impl Machine {
-    pub fn new(purpose: Purpose, state: State) -> Self {
+    pub fn new(purpose: Purpose, state: MachineState) -> Self {
         let program = Program {
             // On a *detour*, the runner gets past a request that the service wrongly rejects by sending others, such as a PutItem for each
             // item of a batch. A random program allows that, because its writes and listings only prepare the recoveries that it tests.

@@ -7,7 +7,7 @@ use crate::Feature;
 use crate::operation::{
     Export, ExportScope, Import, ImportFiles, Name, Number, Operation, RestoreSource, Setting,
 };
-use crate::state::State;
+use crate::state::MachineState;
 use crate::state::tables::TableFacts;
 use crate::state::tokens::{SentKind, TokenStatus};
 use crate::time::{BAND_S, INSTANT_S, JOB_S_MAX, TIME_TO_LIVE_CHANGE_S};
@@ -15,7 +15,7 @@ use crate::time::{BAND_S, INSTANT_S, JOB_S_MAX, TIME_TO_LIVE_CHANGE_S};
 /// The class of a table may change twice in 30 days (TABLE-020). Its encryption and its billing mode may do so more often.
 const LIMITED_CHANGES_MAX: usize = 2;
 
-pub(crate) fn allows(state: &State, operation: &Operation) -> bool {
+pub(crate) fn allows(state: &MachineState, operation: &Operation) -> bool {
     match operation {
         Operation::CreateTable { name, .. } => !state.has_table(name),
         Operation::DeleteTable(name) => allows_deletion(state, name),
@@ -88,11 +88,11 @@ pub(crate) fn allows(state: &State, operation: &Operation) -> bool {
 }
 
 /// Whether a new table can have this name. One without a name gets a unique one.
-fn is_free(state: &State, name: Option<Name>) -> bool {
+fn is_free(state: &MachineState, name: Option<Name>) -> bool {
     name.is_none_or(|name| !state.has_table(name))
 }
 
-fn allows_deletion(state: &State, name: Name) -> bool {
+fn allows_deletion(state: &MachineState, name: Name) -> bool {
     let Some(table) = state.table(name) else {
         return false;
     };
@@ -101,7 +101,7 @@ fn allows_deletion(state: &State, name: Name) -> bool {
     table.is_protected() || state.can_wait_after(state.previous_deletion_s(table), BAND_S)
 }
 
-fn allows_setting(state: &State, table: &TableFacts, setting: &Setting) -> bool {
+fn allows_setting(state: &MachineState, table: &TableFacts, setting: &Setting) -> bool {
     let is_within_change_quota = table.limited_change_count < LIMITED_CHANGES_MAX;
     match setting {
         Setting::Recovery { .. } | Setting::ToggleStream(_) | Setting::ToggleTag => true,
@@ -124,7 +124,7 @@ fn allows_setting(state: &State, table: &TableFacts, setting: &Setting) -> bool 
     }
 }
 
-fn allows_restore(state: &State, source: RestoreSource) -> bool {
+fn allows_restore(state: &MachineState, source: RestoreSource) -> bool {
     match source {
         RestoreSource::Backup(number) => state.has_backup(number),
         RestoreSource::Instant { table, instant } => {
@@ -140,7 +140,7 @@ fn allows_restore(state: &State, source: RestoreSource) -> bool {
     }
 }
 
-fn allows_export(state: &State, export: Export) -> bool {
+fn allows_export(state: &MachineState, export: Export) -> bool {
     let table = export.table;
     let is_restorable = |instant| {
         let time = state.time_in_window(table, instant);
@@ -162,11 +162,11 @@ fn allows_export(state: &State, export: Export) -> bool {
     }
 }
 
-fn allows_import(state: &State, import: &Import) -> bool {
+fn allows_import(state: &MachineState, import: &Import) -> bool {
     is_free(state, import.name) && state.imported(import).is_some()
 }
 
-fn allows_repetition(state: &State, token: Number) -> bool {
+fn allows_repetition(state: &MachineState, token: Number) -> bool {
     let Some(sent) = state.tokens.get(&token) else {
         return false;
     };
@@ -190,7 +190,7 @@ fn allows_repetition(state: &State, token: Number) -> bool {
     }
 }
 
-fn allows_instant_after(state: &State, table: Name, from: Number, seconds: i64) -> bool {
+fn allows_instant_after(state: &MachineState, table: Name, from: Number, seconds: i64) -> bool {
     let Some(start) = state.time_in_window(table, from) else {
         return false;
     };

@@ -19,7 +19,7 @@ use crate::definition::{GLOBAL_INDEX, LOCAL_INDEX};
 use crate::machine::Purpose;
 use crate::operation::Operation;
 use crate::sample::{TABLE, write_and_capture};
-use crate::state::State;
+use crate::state::MachineState;
 use crate::step::{BUCKET, NOW, body, call, call_on_table, full_name, variable, without_nulls};
 use crate::time::INSTANT_S;
 use crate::{Api, Feature, Machine, Origin, Path, Script};
@@ -70,7 +70,7 @@ impl Feature {
     /// of the service that shorten waits, such as [`Self::NoLag`].
     pub fn probe_within(self, wait_s_max: u64, others: impl IntoIterator<Item = Self>) -> Script {
         let features = others.into_iter().chain([self]);
-        let state = State::new(features).on_real_clock(wait_s_max.cast_signed());
+        let state = MachineState::new(features).on_real_clock(wait_s_max.cast_signed());
         let mut machine = Machine::new(Purpose::Probe, state);
         machine.advance_where_possible(self.operations_on_real_clock());
         machine.into_script()
@@ -83,11 +83,11 @@ impl Feature {
     }
 
     /// A probe uses only the feature that it is about.
-    fn state_of_probe(self) -> State {
+    fn state_of_probe(self) -> MachineState {
         match self {
             // Its probe restores a SYSTEM backup without demanding indexes, and then asks for them.
-            Self::SystemIndexes => State::new([Self::SystemBackups]),
-            _ => State::new([self]),
+            Self::SystemIndexes => MachineState::new([Self::SystemBackups]),
+            _ => MachineState::new([self]),
         }
     }
 

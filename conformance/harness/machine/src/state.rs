@@ -32,7 +32,7 @@ use crate::operation::{Name, Number};
 use crate::time::{LAG_WAIT_S, NO_LAG_WAIT_S, Time};
 
 #[derive(Clone, Default)]
-pub(crate) struct State {
+pub(crate) struct MachineState {
     /// The optional features of the service that operations may use.
     pub features: BTreeSet<Feature>,
     pub now: Time,
@@ -58,7 +58,7 @@ pub(crate) struct State {
     pub tokens: BTreeMap<Number, RepeatableRequest>,
 }
 
-impl State {
+impl MachineState {
     /// The state of an empty service on a movable clock.
     pub fn new(features: impl IntoIterator<Item = Feature>) -> Self {
         Self {

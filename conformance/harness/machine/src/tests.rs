@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::machine::Purpose;
 use crate::operation::Operation;
 use crate::sample::create_table;
-use crate::state::State;
+use crate::state::MachineState;
 use crate::{Feature, Machine};
 
 /// An arbitrary seed, for tests that need any random program.
@@ -23,7 +23,7 @@ const SMALL_DATA: bool = true;
 const FULL_DATA: bool = false;
 
 /// A machine in this state that has created the sample table, and then performed these operations.
-fn machine_after(state: State, operations: impl IntoIterator<Item = Operation>) -> Machine {
+fn machine_after(state: MachineState, operations: impl IntoIterator<Item = Operation>) -> Machine {
     let mut machine = Machine::new(Purpose::Fixed, state);
     for operation in std::iter::once(create_table()).chain(operations) {
         assert!(
@@ -36,7 +36,7 @@ fn machine_after(state: State, operations: impl IntoIterator<Item = Operation>) 
 
 /// The steps of some operations on the sample table, as a case file has them.
 fn steps(operations: impl IntoIterator<Item = Operation>) -> Vec<Value> {
-    let state = State::new([Feature::PointInTime, Feature::SystemBackups]);
+    let state = MachineState::new([Feature::PointInTime, Feature::SystemBackups]);
     let script = machine_after(state, operations).into_script();
     script.program.steps.iter().map(Action::file).collect()
 }

@@ -16,12 +16,12 @@ use crate::json::{Json, Strings};
 use crate::reproduction::Reproduction;
 use crate::sequence::Sequence;
 use crate::step::{Action, Step};
-use crate::symptom::{Failure, FailureSymptom, JobFailure};
+use crate::symptom::{FailureSymptom, JobFailure, TrackedFailure};
 use crate::{Trigger, edit, literal};
 
 /// Equal for cases that probably fail for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Defect {
+pub struct LikelyDefect {
     /// A text that is only ever compared with another.
     symptom: String,
     /// The features of the requests that cause the failure. Empty if the symptom alone identifies the defect.
@@ -30,7 +30,7 @@ pub struct Defect {
     absent_field: Option<String>,
 }
 
-impl Defect {
+impl LikelyDefect {
     /// For a symptom that identifies its defect, whichever calls lead to it.
     fn by_symptom(symptom: String) -> Self {
         Self::with_triggers(symptom, &[])
@@ -91,7 +91,7 @@ fn options_of(step: &Step) -> Value {
 /// If the failure is that a response lacks a field: the JSON pointer to that field, without its first segment. For example,
 /// `/Table/SSEDescription` gives `SSEDescription`. The first segment is dropped because it differs between the responses that describe one
 /// resource: CreateTable has `/TableDescription` there.
-fn absent_field(check: &Step, failure: &Failure) -> Option<String> {
+fn absent_field(check: &Step, failure: &TrackedFailure) -> Option<String> {
     let finding = failure.finding();
     if finding.got != Got::Nothing || check.reads_items() {
         return None;
@@ -116,58 +116,62 @@ fn decisive_features(sequence: &Sequence) -> Option<String> {
 }
 
 /// The defect of an import or an export that has not delivered its items.
-fn defect_of_job(sequence: &Sequence, failure: &Failure, job: &JobFailure<'_>) -> Defect {
+fn defect_of_job(
+    sequence: &Sequence,
+    failure: &TrackedFailure,
+    job: &JobFailure<'_>,
+) -> LikelyDefect {
     let has_ended_as_failed = matches!(
         failure.finding().insight,
         Some(Insight::Failure { .. } | Insight::FailedImport { .. })
     );
     if !has_ended_as_failed {
         // Its files are missing or unreadable. All kinds of export share the code that writes files, so the kind does not count.
-        return Defect::by_symptom(format!("{:?}", job.kind));
+        return LikelyDefect::by_symptom(format!("{:?}", job.kind));
     }
     let check = sequence.check();
     let is_export = check.is_export() || check.input().has("ExportArn");
     // `wording` is the first words of the job's failure message. If there is a message, it is specific enough to identify the defect.
     let symptom = format!("{is_export} {:?}", job.wording);
     if job.wording.is_empty() {
-        Defect::with_triggers(symptom, &sequence.steps)
+        LikelyDefect::with_triggers(symptom, &sequence.steps)
     } else {
-        Defect::by_symptom(symptom)
+        LikelyDefect::by_symptom(symptom)
     }
 }
 
 /// The defect of a comparison that has found wrong items. One defect makes items missing, extra or changed, depending on the
 /// writes before it, so the kind of mismatch does not count.
-fn defect_of_wrong_items(sequence: &Sequence, failure: &Failure) -> Defect {
+fn defect_of_wrong_items(sequence: &Sequence, failure: &TrackedFailure) -> LikelyDefect {
     let check = sequence.check();
     // `blamed` says what has made the items wrong, such as one kind of restore, or the live table itself.
     let blamed = &failure.finding().blamed;
     let is_of_index = check.index().is_some();
     // A check that expects no item counts like one that expects a single item: either is about one wrong item.
     let item_count = check.lists().all().flatten().count().max(1);
-    Defect::with_triggers(
+    LikelyDefect::with_triggers(
         format!("{blamed:?} {is_of_index} {item_count}"),
         &sequence.steps,
     )
 }
 
 /// The defect of a call that has got a wrong response.
-fn defect_of_response(sequence: &Sequence, failure: &Failure) -> Defect {
+fn defect_of_response(sequence: &Sequence, failure: &TrackedFailure) -> LikelyDefect {
     let finding = failure.finding();
     let check = sequence.check();
     let symptom = failure.symptom();
     // If one kind of read fails on a table's items, the others probably do too. So take the triggers from the setup only.
     let has_items = sequence.setup().iter().any(|step| step.writes_items());
     if finding.got.is_error() && check.reads_items() && has_items {
-        return Defect::with_triggers(format!("{symptom:?}"), sequence.setup());
+        return LikelyDefect::with_triggers(format!("{symptom:?}"), sequence.setup());
     }
     // A field is usually missing from both the Create and the Describe response. So ignore reads, and take the triggers only from the
     // steps that change something.
     if let Some(field) = absent_field(check, failure) {
         let changes = sequence.iter().filter(|step| step.is_change());
-        return Defect {
+        return LikelyDefect {
             triggers: changes.map(|step| step.label()).collect(),
-            ..Defect::by_symptom(format!("lacks {field}"))
+            ..LikelyDefect::by_symptom(format!("lacks {field}"))
         };
     }
     // The message with which a valid request is rejected is specific enough to identify the defect.
@@ -175,32 +179,32 @@ fn defect_of_response(sequence: &Sequence, failure: &Failure) -> Defect {
         matches!(&symptom, FailureSymptom::Outcome { wording, .. } if !wording.is_empty());
     let symptom = format!("{} {symptom:?}", finding.operation());
     if has_message && !check.wants_error() {
-        Defect::by_symptom(symptom)
+        LikelyDefect::by_symptom(symptom)
     } else {
-        Defect::with_triggers(symptom, &sequence.steps)
+        LikelyDefect::with_triggers(symptom, &sequence.steps)
     }
 }
 
 /// Applies the first rule that fits a failure. The rules go from the most specific to the most general.
-fn defect_of(sequence: &Sequence, failure: &Failure) -> Defect {
+fn defect_of(sequence: &Sequence, failure: &TrackedFailure) -> LikelyDefect {
     let finding = failure.finding();
     // If a way of recovering items, such as a restore or an export, is to blame, the expressions in the requests do not identify the
     // defect.
     if finding.recovery_path().is_none()
         && let Some(features) = decisive_features(sequence)
     {
-        return Defect::by_symptom(features);
+        return LikelyDefect::by_symptom(features);
     }
     // A harm is the damage that an injected fault has done, such as a table that a restart has lost.
     if let Some(harm) = finding.harm() {
-        return Defect::by_symptom(harm.words());
+        return LikelyDefect::by_symptom(harm.words());
     }
     if let Some(job) = failure.job_failure() {
         return defect_of_job(sequence, failure, &job);
     }
     // An export has written DynamoDB JSON although it was asked for Ion.
     if finding.got == Got::OtherFormat {
-        return Defect::by_symptom(format!("{:?}", finding.got));
+        return LikelyDefect::by_symptom(format!("{:?}", finding.got));
     }
     match failure.symptom() {
         FailureSymptom::Items(_) => defect_of_wrong_items(sequence, failure),
@@ -208,7 +212,7 @@ fn defect_of(sequence: &Sequence, failure: &Failure) -> Defect {
     }
 }
 
-impl Defect {
+impl LikelyDefect {
     /// Whether a test for this defect also covers `other`.
     pub fn covers(&self, other: &Self) -> bool {
         if self == other {
@@ -226,7 +230,7 @@ impl Defect {
     }
 
     /// The defect of a saved case that has failed again.
-    pub fn of_case(case: &Case, failure: &Failure) -> Option<Self> {
+    pub fn of_case(case: &Case, failure: &TrackedFailure) -> Option<Self> {
         let sequence = literal::sequence(case, None)?;
         Some(Self {
             absent_field: absent_field(sequence.check(), failure),
@@ -236,9 +240,9 @@ impl Defect {
 }
 
 impl Reproduction {
-    /// The defect of this reproduction. It is computed from the case file, so that it equals the result of [`Defect::of_case`] for the
+    /// The defect of this reproduction. It is computed from the case file, so that it equals the result of [`LikelyDefect::of_case`] for the
     /// saved case. `self.sequence` could give other triggers, because it holds an import's source as items where the file has text.
-    pub fn defect(&self) -> Option<Defect> {
-        Defect::of_case(&self.case()?, &self.failure)
+    pub fn defect(&self) -> Option<LikelyDefect> {
+        LikelyDefect::of_case(&self.case()?, &self.failure)
     }
 }

@@ -11,7 +11,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use lookback_cases::finding::{Assertion, FROM_MODEL, Source};
+use lookback_cases::finding::{Assertion, FROM_MODEL, VariableSource};
 use lookback_cases::program::{Program, build};
 use serde_json::{Value, json};
 
@@ -20,7 +20,7 @@ use crate::literal;
 use crate::sequence::Sequence;
 use crate::start::{FinalCheck, poll_of};
 use crate::step::{self, Action, FieldCheck, Step};
-use crate::symptom::Failure;
+use crate::symptom::TrackedFailure;
 
 /// The position of the first step that comes from the step with index `origin` in the original case. If that has left no step in the
 /// sequence, the result is the position of the next step, and `None` only if there is none.
@@ -56,11 +56,11 @@ fn bind_variables(steps: &mut Vec<Step>, assertion: &Assertion) -> Option<BTreeM
     let mut replacements = BTreeMap::new();
     for (name, source) in &assertion.variables {
         match source {
-            Source::Request(origin, pointer) => {
+            VariableSource::Request(origin, pointer) => {
                 let step = steps.get(position_of(steps, *origin)?)?;
                 replacements.insert(name.clone(), step.input().at(pointer).clone());
             }
-            Source::Response(origin, operation, pointer) => {
+            VariableSource::Response(origin, operation, pointer) => {
                 let position = position_of(steps, *origin)?;
                 let step = steps.get_mut(position)?;
                 let is_that_call = step.call().is_some_and(|call| call.call == *operation);
@@ -77,7 +77,7 @@ fn bind_variables(steps: &mut Vec<Step>, assertion: &Assertion) -> Option<BTreeM
                 }
             }
             // `ending` defines these, once the replacements are known.
-            Source::Before(..) => {}
+            VariableSource::Before(..) => {}
         }
     }
     Some(replacements)
@@ -153,7 +153,7 @@ pub fn ending(
     // so the definitions for that one wait until the position of the final check is known.
     let mut just_before_check = Vec::new();
     for (name, source) in &assertion.variables {
-        let Source::Before(origin, expression) = source else {
+        let VariableSource::Before(origin, expression) = source else {
             continue;
         };
         let definition = Step::from(build::define(name, resolved(expression)));
@@ -179,7 +179,10 @@ pub fn ending(
 
 /// For a failure in a response field, returns a program that ends with a check of that field, and the failure adjusted to refer to that
 /// check.
-pub fn with_check(program: &Program, failure: &Failure) -> Option<(Program, Failure)> {
+pub fn with_check(
+    program: &Program,
+    failure: &TrackedFailure,
+) -> Option<(Program, TrackedFailure)> {
     let finding = failure.finding();
     let assertion = finding.assertion.as_ref()?;
     // Whether the case was written by hand matters only to the edits of the shrinker, and none are made here.

@@ -51,7 +51,7 @@ mod timing;
 mod title;
 
 pub use {
-    defect::Defect,
+    defect::LikelyDefect,
     field::with_check,
     literal::spelled_out,
     oracle::on_model,
@@ -59,6 +59,6 @@ pub use {
     reproduction::{Reproduction, ShrinkEnding},
     sequence::case_text,
     shrink::{Limits, NotReproduced, reproduce},
-    symptom::Failure,
+    symptom::TrackedFailure,
     title::request::Trigger,
 };

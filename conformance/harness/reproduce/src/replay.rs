@@ -21,7 +21,7 @@ pub enum ReplayOutcome {
     New,
 }
 
-/// One line of a [`Listing`].
+/// One line of a [`ReplayListing`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Replayed {
     /// The file or the id of a case. For a new failure that has no case, it is its *cause*: the symptom by which failures are grouped.
@@ -62,12 +62,12 @@ impl ReplayOutcome {
 }
 
 /// A heading with the counts, and a line for each case.
-pub struct Listing<'a> {
+pub struct ReplayListing<'a> {
     pub heading: &'a str,
     pub cases: &'a [Replayed],
 }
 
-impl Listing<'_> {
+impl ReplayListing<'_> {
     fn with_outcome(&self, outcome: ReplayOutcome) -> Vec<&Replayed> {
         Vec::from_iter(self.cases.iter().filter(|case| case.outcome == outcome))
     }
@@ -88,7 +88,7 @@ impl Listing<'_> {
     }
 }
 
-impl fmt::Display for Listing<'_> {
+impl fmt::Display for ReplayListing<'_> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write_heading(out)?;
         for outcome in ReplayOutcome::ALL {

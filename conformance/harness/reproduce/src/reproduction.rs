@@ -17,7 +17,7 @@ use crate::json::Json;
 use crate::pytest;
 use crate::sequence::Sequence;
 use crate::step::{Action, Step};
-use crate::symptom::Failure;
+use crate::symptom::TrackedFailure;
 
 /// The most lines that the test of a minimal case may have. A longer test is not written.
 const MINIMAL_LINES_MAX: usize = 100;
@@ -51,7 +51,7 @@ pub struct Reproduction {
     pub(crate) sequence: Sequence,
     /// The steps of its pytest file, which may check more. See [`crate::sequel`].
     pub(crate) test: Sequence,
-    pub failure: Failure,
+    pub failure: TrackedFailure,
     /// The message with which the model rejects its last step, if it does.
     pub(crate) rejection: Option<String>,
     /// Whether one of its imports ends as FAILED on the model too, so that a failed import is the right result.

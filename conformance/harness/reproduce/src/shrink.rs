@@ -38,11 +38,11 @@ use lookback_cases::run::CaseResult;
 use crate::oracle::{self, Completed, OracleError, Rejections};
 use crate::reproduction::{Reproduction, ShrinkEnding};
 use crate::sequence::Sequence;
-use crate::symptom::Failure;
+use crate::symptom::TrackedFailure;
 use crate::{echo, literal, sequel, timing};
 use chance::Rate;
 use service::Likeness;
-pub use service::Service;
+pub use service::ServiceUnderTest;
 
 /// On a real clock, shrinking ends once the waits of all tries add up to this many seconds.
 const WAITS_S_MAX: u32 = 1500;
@@ -101,12 +101,12 @@ impl std::fmt::Display for NotReproduced {
 #[derive(Clone)]
 struct Failing {
     sequence: Sequence,
-    failure: Failure,
+    failure: TrackedFailure,
     /// The message with which the model rejects the final check, and whether an import fails on the model. An edit must neither change that
     /// rejection nor make an import fail, or the case would test something else.
     rejections: Rejections,
     /// What the service gets wrong before the final check. A generated test would stop at the first of these, so fewer are better.
-    earlier: Vec<Failure>,
+    earlier: Vec<TrackedFailure>,
 }
 
 /// What the tries have cost so far. Several of them may run at once.
@@ -147,7 +147,7 @@ struct Shrinker<'a, S> {
 /// No literal case fails on the service and passes on the model.
 pub async fn reproduce<F: Future<Output = Option<CaseResult>>>(
     case: &Case,
-    failure: &Failure,
+    failure: &TrackedFailure,
     limits: Limits<'_>,
     service: impl Fn(Program) -> F,
 ) -> Result<Reproduction, NotReproduced> {
@@ -177,7 +177,7 @@ pub async fn reproduce<F: Future<Output = Option<CaseResult>>>(
     result
 }
 
-impl<'a, S: Service> Shrinker<'a, S> {
+impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
     fn new(service: &'a S, limits: Limits<'a>, clause: Option<&'a str>) -> Self {
         Self {
             service,
@@ -198,7 +198,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
     async fn attempt(
         &mut self,
         unshrunk: &Sequence,
-        failure: &Failure,
+        failure: &TrackedFailure,
     ) -> Result<Reproduction, NotReproduced> {
         let result = Box::pin(self.shrink_and_confirm(unshrunk, failure)).await;
         match self.oracle_error.take() {
@@ -211,7 +211,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
     async fn shrink_and_confirm(
         &mut self,
         unshrunk: &Sequence,
-        failure: &Failure,
+        failure: &TrackedFailure,
     ) -> Result<Reproduction, NotReproduced> {
         // `Box::pin`, here and below, keeps the large futures of the stages off the stack.
         let mut best = Box::pin(self.first_failing(unshrunk, failure)).await?;

@@ -19,7 +19,7 @@ use crate::json::{Json, has_string, segments};
 use crate::oracle::FROM_MODEL;
 use crate::sequence::Sequence;
 use crate::step::{self, Action, IMPORT_STATUS, Step};
-use crate::symptom::Failure;
+use crate::symptom::TrackedFailure;
 use crate::tidy::tidied;
 
 pub use narrow::without_assertions;
@@ -74,7 +74,7 @@ pub fn poll_of(step: &Step, operation: &str) -> Option<Step> {
 }
 
 /// The checks that may show a failure, the most direct first. `positions` are those of the steps that it may come from.
-pub fn endings(whole: &Sequence, positions: &[usize], failure: &Failure) -> Vec<FinalCheck> {
+pub fn endings(whole: &Sequence, positions: &[usize], failure: &TrackedFailure) -> Vec<FinalCheck> {
     let finding = failure.finding();
     // A job, such as a restore or an export, has changed a table that it should only read. It may be any table, so each gets an ending that
     // scans it after the steps that wait for the job.
@@ -134,7 +134,7 @@ fn fails_as_in_case(step: &Step, finding: &Finding) -> bool {
 
 /// Single-key reads that may reproduce a failed lookup of generated items. One GetItem expects the item and one expects none, because it
 /// is not yet known which is right. The oracle rejects the wrong one, and fills in the item.
-fn lookups_of_wrong_key(step: &Step, failure: &Failure) -> Vec<Step> {
+fn lookups_of_wrong_key(step: &Step, failure: &TrackedFailure) -> Vec<Step> {
     let is_of_lookup = match &failure.finding().place {
         Place::Read(read) => matches!(read.by, ReadBy::GetItem | ReadBy::BatchGetItem),
         _ => false,

@@ -30,7 +30,7 @@ use serde_json::{Value, json};
 use crate::json::{Json, Strings, as_text, map_strings};
 pub use lists::ItemLists;
 pub use marks::{FieldCheck, Guard, Marks};
-pub use request::{Entry, item_of, key_names};
+pub use request::{RequestEntry, item_of, key_names};
 
 /// Where the response to DescribeImport has its status.
 pub const IMPORT_STATUS: &str = "/ImportTableDescription/ImportStatus";

@@ -15,7 +15,7 @@ use crate::edit::{Item, sent_items};
 use crate::json::{Json, escaped};
 use crate::sequence::Sequence;
 use crate::step::ItemLists;
-use crate::symptom::Failure;
+use crate::symptom::TrackedFailure;
 
 /// The tracked item. Its key and its wrong attribute both have the type [`Item`], so that edits which rename attributes or change values in
 /// the items of a sequence can be applied to them too.
@@ -54,7 +54,7 @@ fn key_in_sequence(sequence: &Sequence, wrong_key: &Value) -> Option<Item> {
 }
 
 /// Whether the failure lists no wrong item with this key. False if that cannot be told, because the key has a run-time variable.
-fn is_right(key: &Item, failure: &Failure) -> bool {
+fn is_right(key: &Item, failure: &TrackedFailure) -> bool {
     let Some(key) = resolved(key) else {
         return false;
     };
@@ -79,7 +79,7 @@ fn expected_items(sequence: &Sequence) -> impl Iterator<Item = &Item> {
 
 impl TrackedItem {
     /// `None` if the failure is about no item that the sequence names.
-    pub fn of(sequence: &Sequence, failure: &Failure) -> Option<Self> {
+    pub fn of(sequence: &Sequence, failure: &TrackedFailure) -> Option<Self> {
         let wrong_key = failure.key()?;
         let is_missing_or_changed =
             matches!(failure.mismatch()?, Mismatch::Missing | Mismatch::Changed);
@@ -101,7 +101,7 @@ impl TrackedItem {
 
     /// Whether a failure is about the subject's item and attribute. If the subject needs a companion, the failing read must also have
     /// returned some item correctly.
-    pub fn is_shown_by(&self, failure: &Failure) -> bool {
+    pub fn is_shown_by(&self, failure: &TrackedFailure) -> bool {
         let Some(key) = failure.key() else {
             // The failure of a read by key does not report a key, so there is nothing to compare.
             return true;
@@ -111,7 +111,7 @@ impl TrackedItem {
     }
 
     /// Whether the tracked attribute is among the wrong ones. True if none is tracked.
-    fn is_attribute_wrong_in(&self, failure: &Failure) -> bool {
+    fn is_attribute_wrong_in(&self, failure: &TrackedFailure) -> bool {
         let Some(attribute) = &self.attribute else {
             return true;
         };
@@ -121,7 +121,7 @@ impl TrackedItem {
     }
 
     /// Whether the subject is the only wrong item of the failing read.
-    pub fn is_alone_in(&self, failure: &Failure) -> bool {
+    pub fn is_alone_in(&self, failure: &TrackedFailure) -> bool {
         failure.wrong_keys().iter().all(|it| self.has_key(it))
     }
 
@@ -130,7 +130,7 @@ impl TrackedItem {
     pub fn keys_with_companions(
         &self,
         sequence: &Sequence,
-        failure: &Failure,
+        failure: &TrackedFailure,
         companion_count: usize,
     ) -> Vec<Value> {
         let own_key = Value::from(self.key.clone());

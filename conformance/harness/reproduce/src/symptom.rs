@@ -1,6 +1,6 @@
 //! Decides whether two failures show the same defect, so that the shrinker does not turn one bug into another.
 //!
-//! A [`Failure`] wraps a [`Finding`], which is one difference that the runner reports. The finding's [`Insight`] is the runner's
+//! A [`TrackedFailure`] wraps a [`Finding`], which is one difference that the runner reports. The finding's [`Insight`] is the runner's
 //! explanation, such as a failed job. The [`FailureSymptom`] is the part that must stay the same during shrinking: "an item is missing" stays,
 //! while the names of the item and its table may change.
 //!
@@ -26,7 +26,7 @@ const REPEATED_PATH: &str = "once";
 
 /// One finding of a case with the insight of its step, and all items that the same read has got wrong.
 #[derive(Clone, Debug)]
-pub struct Failure {
+pub struct TrackedFailure {
     pub finding: Finding,
     wrong_items: Arc<WrongItems>,
 }
@@ -139,7 +139,7 @@ fn with_insight_of_step(finding: &Finding, explained: &[&Finding]) -> Finding {
     finding
 }
 
-impl Failure {
+impl TrackedFailure {
     /// The findings that a test can show, in the order of the report.
     pub fn all_of(findings: &Findings) -> Vec<Self> {
         let counted = findings.counted();

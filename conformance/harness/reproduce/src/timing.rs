@@ -17,7 +17,7 @@ use lookback_cases::program::build;
 use crate::json::{Json, any_string};
 use crate::oracle;
 use crate::sequence::Sequence;
-use crate::shrink::{Limits, Service};
+use crate::shrink::{Limits, ServiceUnderTest};
 use crate::step::{self, Step};
 pub use window::awaited_tables;
 use window::{RestorableLag, may_be_too_early};
@@ -49,7 +49,7 @@ struct ExportPeriod {
 pub async fn mark<F: Future<Output = bool>>(
     sequence: &mut Sequence,
     limits: Limits<'_>,
-    service: &impl Service,
+    service: &impl ServiceUnderTest,
     reproduces: impl Fn(Sequence) -> F,
 ) {
     let depends_on_window = |position| {

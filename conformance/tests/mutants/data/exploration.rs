@@ -8,7 +8,7 @@ use std::sync::Arc;
 use libtest_mimic::Trial;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{Shared, UnsupportedCapabilities};
-use lookback_explore::judge::recovery::Summary;
+use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::Explorer;
 use lookback_explore::settings::Settings;
 
@@ -46,7 +46,7 @@ pub fn trial(
             settings,
         );
 
-        let mut summary = Summary::default();
+        let mut summary = RecoverySummary::default();
         crate::runner::runtime().block_on(explorer.explore(&mut summary));
         let finding = summary
             .findings

@@ -9,9 +9,9 @@ use lookback_cases::finding::Findings;
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, Policy, Verdict, judge_program};
 use lookback_client::Target;
-use lookback_machine::{Feature, Goal, GoalGroup, PageChange, Plan};
+use lookback_machine::{Feature, Goal, GoalGroup, PageChange, ProgramPlan};
 use lookback_reference::Choices;
-use lookback_reproduce::{Failure, with_check};
+use lookback_reproduce::{TrackedFailure, with_check};
 
 use crate::faults::service::{self, Defect, RESTART};
 use crate::model::{Behaviour, mutated_backend, unmodified};
@@ -49,8 +49,9 @@ fn program_for(goal: &Goal) -> Program {
     let mut others = Goal::all(&FAULTS, |_| true);
     others.remove(goal);
     for seed in 0..SEEDS_MAX {
-        let mut plans = (0..).map(|turn| Plan::of_turn(seed, turn, true, &FAULTS));
-        let is_aimed_at_goal = |plan: &Plan| plan.group() == Some(goal.group()) && !plan.is_first();
+        let mut plans = (0..).map(|turn| ProgramPlan::of_turn(seed, turn, true, &FAULTS));
+        let is_aimed_at_goal =
+            |plan: &ProgramPlan| plan.group() == Some(goal.group()) && !plan.is_first();
         let mut plan = plans.find(is_aimed_at_goal).unwrap();
         plan.length = 4;
         plan.features = Feature::all().collect();
@@ -279,7 +280,7 @@ async fn the_check_of_a_wrong_field_on_a_later_page_passes_on_the_model() {
         reply.rewritten(|text| text.replace("FULL_EXPORT", "INCREMENTAL_EXPORT"))
     });
     let result = judge(&*runner::model(&behaviour), &program).await;
-    let failure = Failure::all_of(&Findings(result.trail.further_findings)).remove(0);
+    let failure = TrackedFailure::all_of(&Findings(result.trail.further_findings)).remove(0);
     let (checking, _) = with_check(&program, &failure).unwrap();
 
     let on_model = judge(&*runner::model(&unmodified()), &checking).await;

@@ -12,7 +12,7 @@ use lookback_cases::corpus::Corpus;
 use lookback_cases::run::Verdict;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_explore::cli::args::ExploreArgs;
-use lookback_explore::cli::one_by_one::Run;
+use lookback_explore::cli::one_by_one::PlannedRun;
 use lookback_explore::run::TargetFactory;
 use lookback_mutants::Mutated;
 
@@ -285,7 +285,9 @@ pub fn all(corpus: &'static Corpus) -> Vec<Source> {
     }));
 
     let args = CommandLine::parse_from(["explore", "--endpoint", "model"]).args;
-    let run: &'static Run = Box::leak(Box::new(block_on(Run::new(args, SEED, false)).unwrap()));
+    let run: &'static PlannedRun = Box::leak(Box::new(
+        block_on(PlannedRun::new(args, SEED, false)).unwrap(),
+    ));
     let recovery = block_on(run.recovery_programs()).into_iter().enumerate();
     let recovery = recovery.map(|(number, program)| {
         Program::of_harness(format!("program {number}"), move |target| {

@@ -129,7 +129,7 @@ fn open(folder: &Path, name: &str) -> Option<String> {
         }
         "explore-expectations.json" => {
             return Some(
-                explore::judge::expectations::Expectations::read(&path)
+                explore::judge::expectations::ExpectedCauses::read(&path)
                     .unwrap()
                     .text(),
             );

@@ -12,7 +12,7 @@ use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
 use lookback_check::cli::CheckArgs;
 use lookback_check::report::{Outcome, Report, terminal};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
-use lookback_explore::judge::recovery::Summary;
+use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::Explorer;
 use lookback_explore::settings::Settings as ExploreSettings;
 use lookback_in_process::model::Model;
@@ -220,13 +220,13 @@ async fn check_outwaits_the_slowest_service() {
 async fn explore_on_real_clock(
     choices: Choices,
     edit: impl FnOnce(&mut ExploreSettings),
-) -> Summary {
+) -> RecoverySummary {
     let mut settings = ExploreSettings::default();
     (settings.seed, settings.keeps_going) = (7, true);
     settings.has_small_data = true;
     edit(&mut settings);
     let target = move || Arc::new(on_real_clock(choices.clone())) as _;
-    let mut summary = Summary::default();
+    let mut summary = RecoverySummary::default();
     Explorer::new(Arc::new(target), settings)
         .explore(&mut summary)
         .await;

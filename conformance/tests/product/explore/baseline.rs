@@ -7,14 +7,14 @@ use std::sync::{Arc, Mutex};
 
 use lookback_cases::finding::Tier;
 use lookback_explore::baseline::{Build, Builds};
-use lookback_explore::judge::items::Pair;
+use lookback_explore::judge::items::ServicePair;
 use lookback_explore::judge::items::known::{KnownCauses, Matchers};
-use lookback_explore::judge::recovery::Summary;
+use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save;
 use lookback_explore::search::regressions::load_regressions;
-use lookback_explore::settings::{CampaignControl, Plan, Settings};
-use lookback_gate::baseline::{Comparison, Standing};
+use lookback_explore::settings::{CampaignControl, ItemSettings, Settings};
+use lookback_gate::baseline::{BaselineStanding, Comparison};
 use lookback_in_process::model::Model;
 use lookback_reference::{Answer, Buckets, Service};
 use serde_json::{Value, json};
@@ -197,7 +197,7 @@ async fn compare_accepting(
         Build {
             name,
             explorer: Explorer::new(service(name, defects), settings),
-            pair: Pair {
+            pair: ServicePair {
                 target: service(name, defects),
                 reference: service(name, &[]),
                 permitted: Arc::default(),
@@ -207,7 +207,7 @@ async fn compare_accepting(
             },
         }
     };
-    let plan = Plan {
+    let plan = ItemSettings {
         seed,
         steps: 300,
         jobs: 1,
@@ -217,7 +217,7 @@ async fn compare_accepting(
     let (baseline, change) = (build("the baseline", baseline), build("the change", change));
     let control = CampaignControl::default();
     let builds = Builds::new(&change, &baseline, Tier::Wording, &plan, &control);
-    let (mut summary, mut item_program_count) = (Summary::default(), 0);
+    let (mut summary, mut item_program_count) = (RecoverySummary::default(), 0);
     let search = async {
         let cases = accepted_cases.iter().map(|id| {
             let corpus = lookback_cases::corpus::shared().unwrap();
@@ -233,7 +233,7 @@ async fn compare_accepting(
         }
     };
     builds.search_and_confirm(search).await.unwrap();
-    let (folder, mut options) = (tempfile::tempdir().unwrap(), save::Options::default());
+    let (folder, mut options) = (tempfile::tempdir().unwrap(), save::SaveOptions::default());
     (options.findings_max, options.tries_max) = (1, 200);
     options.folder = Some(folder.path().to_owned());
     let source = lookback_cases::corpus::Source::BuiltIn;
@@ -252,7 +252,7 @@ async fn compare_accepting(
     (comparison, saved.iter().map(|it| it.steps.len()).collect())
 }
 
-fn titles(comparison: &Comparison, standing: Standing) -> Vec<&str> {
+fn titles(comparison: &Comparison, standing: BaselineStanding) -> Vec<&str> {
     let entries = comparison
         .entries
         .iter()
@@ -285,7 +285,7 @@ async fn a_known_defect_hides_no_new_loss_on_its_path() {
     )
     .await;
     assert_eq!(
-        titles(&comparison, Standing::Worse),
+        titles(&comparison, BaselineStanding::Worse),
         ["point in time: wrong items"]
     );
     assert!(matches!(saved[..], [..=12]), "{saved:?}");
@@ -296,7 +296,7 @@ async fn a_known_defect_hides_no_new_one_in_its_response() {
     let change = &[ScanAddsAttribute, ScanAddsAnother];
     let (comparison, saved) = compare(&[ScanAddsAttribute], change, Focus::Items).await;
     assert_eq!(
-        titles(&comparison, Standing::Worse),
+        titles(&comparison, BaselineStanding::Worse),
         ["Scan differs at /Items"]
     );
     assert!(comparison.text(None).contains("/another: nothing"));
@@ -322,11 +322,11 @@ async fn an_accepted_case_covers_its_own_regression_and_no_other() {
     let case = ["item/batch-writes-two-tables"];
     let (comparison, _) = compare_accepting(&[], &[RejectsBatchWrites], Focus::Items, &case).await;
     assert_eq!(comparison.exit_status(), 0, "{}", comparison.text(None));
-    assert!(!titles(&comparison, Standing::Accepted).is_empty());
+    assert!(!titles(&comparison, BaselineStanding::Accepted).is_empty());
     let change = &[RejectsBatchWrites, ScanAddsAttribute];
     let (comparison, _) = compare_accepting(&[], change, Focus::Items, &case).await;
     assert_eq!(
-        titles(&comparison, Standing::Worse),
+        titles(&comparison, BaselineStanding::Worse),
         ["Scan differs at /Items"]
     );
 }
@@ -334,7 +334,7 @@ async fn an_accepted_case_covers_its_own_regression_and_no_other() {
 #[tokio::test(start_paused = true)]
 async fn a_withdrawn_operation_is_worse() {
     let (comparison, _) = compare(&[], &[CannotRestoreBackups], Focus::Recovery).await;
-    let worse = titles(&comparison, Standing::Worse);
+    let worse = titles(&comparison, BaselineStanding::Worse);
     assert!(
         worse
             .iter()

@@ -4,14 +4,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use lookback_explore::judge::items::Pair;
+use lookback_explore::judge::items::ServicePair;
 use lookback_explore::judge::items::known::{KnownCauses, Matchers};
-use lookback_explore::judge::recovery::Summary;
+use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save::Drafts;
 use lookback_explore::search::items::explore_saving;
 use lookback_explore::search::regressions::load_regressions;
-use lookback_explore::settings::{CampaignControl, Plan, Settings};
+use lookback_explore::settings::{CampaignControl, ItemSettings, Settings};
 use lookback_in_process::model::Model;
 use lookback_reference::Service;
 use serde_json::json;
@@ -39,11 +39,14 @@ fn broken_in(operations: &'static [&str]) -> TargetFactory {
 async fn a_cause_is_a_case_before_anything_is_shrunk() {
     let folder = tempfile::tempdir().unwrap();
     let drafts = Drafts::new(folder.path().to_owned(), None, "test".to_owned());
-    let (mut settings, mut summary) = (Settings::default(), Summary::default());
+    let (mut settings, mut summary) = (Settings::default(), RecoverySummary::default());
     settings.steps = 20;
     let explorer = Explorer::new(broken_in(&["RestoreTableFromBackup"]), settings);
     explorer.explore_saving(&mut summary, Some(&drafts)).await;
-    let (cases, mut replayed) = (load_regressions(folder.path()).unwrap(), Summary::default());
+    let (cases, mut replayed) = (
+        load_regressions(folder.path()).unwrap(),
+        RecoverySummary::default(),
+    );
     explorer
         .replay_noting(&cases, &mut replayed, Some(&drafts))
         .await;
@@ -52,7 +55,7 @@ async fn a_cause_is_a_case_before_anything_is_shrunk() {
         "{summary:?}"
     );
 
-    let pair = Pair {
+    let pair = ServicePair {
         target: broken_in(&["GetItem"]),
         reference: broken_in(&[]),
         permitted: Arc::default(),
@@ -60,7 +63,7 @@ async fn a_cause_is_a_case_before_anything_is_shrunk() {
         prefix: "lb-test".to_owned(),
         tears_down: false,
     };
-    let plan = Plan {
+    let plan = ItemSettings {
         seed: 7,
         steps: 300,
         jobs: 1,
@@ -84,12 +87,14 @@ fn explorer_of(operations: &'static [&str], folder: &Path) -> (Explorer, Drafts)
 #[tokio::test(start_paused = true)]
 async fn a_saved_case_is_shrunk_later_only_for_its_own_defect_and_if_nobody_has_edited_it() {
     const DEFECT: &[&str] = &["RestoreTableFromBackup"];
-    let (folder, mut found) = (tempfile::tempdir().unwrap(), Summary::default());
+    let (folder, mut found) = (tempfile::tempdir().unwrap(), RecoverySummary::default());
     let (explorer, drafts) = explorer_of(DEFECT, folder.path());
     explorer.explore_saving(&mut found, Some(&drafts)).await;
     let replay = async |operations| {
-        let ((explorer, drafts), mut summary) =
-            (explorer_of(operations, folder.path()), Summary::default());
+        let ((explorer, drafts), mut summary) = (
+            explorer_of(operations, folder.path()),
+            RecoverySummary::default(),
+        );
         explorer
             .replay_noting(
                 &load_regressions(folder.path()).unwrap(),

@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use lookback_client::{Identities, Request, Target as _};
-use lookback_explore::report::Report;
+use lookback_explore::report::ItemReport;
 use lookback_in_process::reference;
 use lookback_reference::Settings;
 use serde_json::{Value, json};
@@ -67,7 +67,7 @@ async fn the_first_signal_ends_the_run_and_writes_the_report() {
         summary.contains("ended early: it was interrupted"),
         "{summary}"
     );
-    let report: Report = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+    let report: ItemReport = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     assert!(report.interrupted && report.steps > 0);
     assert_eq!(report.causes.len(), 0, "{summary}");
     started.running.shutdown().await;

@@ -7,15 +7,15 @@ use lookback_cases::case::load;
 use lookback_cases::corpus::Source;
 use lookback_client::Target;
 use lookback_explore::judge::exploration::Exploration;
-use lookback_explore::judge::items::Pair;
-use lookback_explore::judge::items::difference::Kind;
-use lookback_explore::judge::items::known::{Class, Classification, KnownCauses, Matchers};
+use lookback_explore::judge::items::ServicePair;
+use lookback_explore::judge::items::difference::DifferenceKind;
+use lookback_explore::judge::items::known::{Classification, EvidenceClass, KnownCauses, Matchers};
 use lookback_explore::judge::items::results::CampaignResult;
-use lookback_explore::report::{CauseReport, Report, RunInfo};
+use lookback_explore::report::{CauseReport, ItemReport, ItemRunInfo};
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save;
 use lookback_explore::search::items::explore;
-use lookback_explore::settings::{CampaignControl, Plan};
+use lookback_explore::settings::{CampaignControl, ItemSettings};
 use lookback_explore::shrink::assertion::asserting_case;
 use lookback_explore::shrink::{case_file, shrink};
 use lookback_in_process::model::Model;
@@ -51,8 +51,8 @@ fn forward_only_model() -> TargetFactory {
 }
 
 /// Pairs a target with the unmodified model for comparison.
-fn pair(target: TargetFactory, known: &KnownCauses) -> Pair {
-    Pair {
+fn pair(target: TargetFactory, known: &KnownCauses) -> ServicePair {
+    ServicePair {
         target,
         reference: model(),
         // No two error messages count as equivalent.
@@ -64,8 +64,8 @@ fn pair(target: TargetFactory, known: &KnownCauses) -> Pair {
 }
 
 /// A plan with a fixed seed for `steps` calls. With `keeps_going`, the run continues after the first new difference.
-fn plan(steps: u64, keeps_going: bool) -> Plan {
-    Plan {
+fn plan(steps: u64, keeps_going: bool) -> ItemSettings {
+    ItemSettings {
         seed: 7,
         steps,
         jobs: 4,
@@ -78,7 +78,7 @@ fn plan(steps: u64, keeps_going: bool) -> Plan {
     }
 }
 
-async fn run_campaign(pair: &Pair, plan: &Plan) -> CampaignResult {
+async fn run_campaign(pair: &ServicePair, plan: &ItemSettings) -> CampaignResult {
     explore(pair, plan, &CampaignControl::default()).await
 }
 
@@ -141,14 +141,14 @@ async fn a_batch_may_be_processed_in_parts() {
 async fn the_summary_has_no_dangling_separator() {
     let known = KnownCauses::default();
     let campaign = run_campaign(&pair(model(), &known), &plan(1, true)).await;
-    let info = RunInfo {
+    let info = ItemRunInfo {
         target: "model",
         against: "model",
         seed: 7,
         took_s: 1.0,
         command: "lookback explore",
     };
-    let text = Report::new(info, campaign).text(&known);
+    let text = ItemReport::new(info, campaign).text(&known);
     assert!(text.contains(" in 1 program,"), "{text}");
     // The line of an operation that returned no error ends after its parameters.
     assert!(text.contains(" parameters\n"), "{text}");
@@ -159,14 +159,14 @@ async fn the_summary_has_no_dangling_separator() {
 async fn a_stop_while_shrinking_saves_the_program_as_it_is() {
     let mut pair = pair(forward_only_model(), &KnownCauses::default());
     let plan = plan(50_000, false);
-    let info = RunInfo {
+    let info = ItemRunInfo {
         target: "forward",
         against: "model",
         seed: plan.seed,
         took_s: 0.0,
         command: "test",
     };
-    let report = Report::new(info, run_campaign(&pair, &plan).await);
+    let report = ItemReport::new(info, run_campaign(&pair, &plan).await);
     let run = Exploration::new(report, Default::default());
     // The signal arrives during the first run of the shrinker.
     let state = Arc::new((AtomicBool::new(false), AtomicU32::new(0)));
@@ -176,7 +176,7 @@ async fn a_stop_while_shrinking_saves_the_program_as_it_is() {
         shared.1.fetch_add(1, Ordering::Relaxed);
         forward_only_model()()
     });
-    let (folder, mut options) = (tempfile::tempdir().unwrap(), save::Options::default());
+    let (folder, mut options) = (tempfile::tempdir().unwrap(), save::SaveOptions::default());
     (options.folder, options.tries_max) = (Some(folder.path().to_owned()), 3_000);
     let saver = save::Saver::new(&options, &Source::BuiltIn, &run);
     let explorer = Explorer::new(model(), Default::default());
@@ -195,7 +195,7 @@ async fn a_bug_is_found_shrunk_and_saved_as_a_case() {
     let (cause, occurrences) = campaign.unjudged().next().expect("the bug is found");
     assert_eq!(
         (cause.operation.as_str(), cause.kind),
-        ("Query", Kind::Body)
+        ("Query", DifferenceKind::Body)
     );
     let shrunk = shrink(&pair, &plan, occurrences.examples[0].program, cause, 3_000)
         .await
@@ -247,10 +247,10 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
         target: "forward".to_owned(),
         causes: vec![Classification {
             about: "Everything is read forward".to_owned(),
-            class: Class::DocumentSaysModel,
+            class: EvidenceClass::DocumentSaysModel,
             cite: vec!["ITEM-020".to_owned()],
             operation: Some("Query".to_owned()),
-            kinds: vec![Kind::Body],
+            kinds: vec![DifferenceKind::Body],
             // Optional patterns for the location of the difference, the model's response and the target's response.
             at: None,
             model: None,
@@ -266,14 +266,14 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
         "{:?}",
         campaign.causes
     );
-    let run_info = RunInfo {
+    let run_info = ItemRunInfo {
         target: "forward",
         against: "model",
         seed: 7,
         took_s: 1.0,
         command: "lookback explore",
     };
-    let mut report = Report::new(run_info, campaign);
+    let mut report = ItemReport::new(run_info, campaign);
     let occurrences = report.seen()[&0];
     assert!(occurrences > 0 && occurrences >= report.differences);
     let summary = "Everything is read forward (a document says the model is right)";
@@ -308,7 +308,7 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
 }
 
 /// Explores a model that answers every Scan, Query and GetItem with this status and body.
-async fn explore_with_fixed_reads(status: u16, body: Value) -> Report {
+async fn explore_with_fixed_reads(status: u16, body: Value) -> ItemReport {
     let target: TargetFactory = Arc::new(move || -> Arc<dyn Target> {
         let body = body.clone();
         let backend = ModifiedBackend::new(service(), move |call| match call.operation {
@@ -317,14 +317,14 @@ async fn explore_with_fixed_reads(status: u16, body: Value) -> Report {
         });
         Arc::new(Model::with(Box::new(backend)))
     });
-    let run_info = RunInfo {
+    let run_info = ItemRunInfo {
         target: "broken",
         against: "model",
         seed: 7,
         took_s: 1.0,
         command: "lookback explore",
     };
-    Report::new(
+    ItemReport::new(
         run_info,
         run_campaign(&pair(target, &KnownCauses::default()), &plan(300, true)).await,
     )
@@ -345,7 +345,7 @@ async fn no_list_of_known_differences_excuses_a_service_whose_reads_return_nothi
             assert_ne!(report.exit_status(), 0, "{}: {body}", known.target);
             assert!(!report.text(&known).contains("verdict: pass"));
         }
-        let reparsed: Report = lookback_files::read(&report.json(), report.version).unwrap();
+        let reparsed: ItemReport = lookback_files::read(&report.json(), report.version).unwrap();
         assert_eq!(reparsed.exit_status(), report.exit_status());
     }
 }

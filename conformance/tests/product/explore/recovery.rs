@@ -9,17 +9,17 @@ use lookback_cases::corpus::Source;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{Options, Shared, UnsupportedCapabilities, Verdict, judge_case};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
-use lookback_explore::judge::expectations::Expectations;
+use lookback_explore::judge::expectations::ExpectedCauses;
 use lookback_explore::judge::exploration::Exploration;
-use lookback_explore::judge::items::Pair;
+use lookback_explore::judge::items::ServicePair;
 use lookback_explore::judge::items::results::CampaignResult;
-use lookback_explore::judge::recovery::{Finding, Summary};
+use lookback_explore::judge::recovery::{FailureGroup, RecoverySummary};
 use lookback_explore::judge::sdk::SdkCheck;
-use lookback_explore::report::{Report, RunInfo};
+use lookback_explore::report::{ItemReport, ItemRunInfo};
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save::{self, Saver};
 use lookback_explore::search::regressions::load_regressions;
-use lookback_explore::settings::{Plan, Settings};
+use lookback_explore::settings::{ItemSettings, Settings};
 use lookback_in_process::model::Model;
 use lookback_reference::{Buckets, Choices, Service};
 use serde_json::{Value, json};
@@ -75,16 +75,16 @@ fn settings(steps: u64) -> Settings {
 }
 
 async fn explore(target: TargetFactory, settings: Settings) -> Exploration {
-    let mut summary = Summary::default();
+    let mut summary = RecoverySummary::default();
     Explorer::new(target, settings).explore(&mut summary).await;
-    let info = RunInfo {
+    let info = ItemRunInfo {
         target: "test",
         against: "model",
         seed: 7,
         took_s: 0.0,
         command: "",
     };
-    Exploration::new(Report::new(info, CampaignResult::default()), summary)
+    Exploration::new(ItemReport::new(info, CampaignResult::default()), summary)
 }
 
 #[tokio::test(start_paused = true)]
@@ -116,16 +116,16 @@ async fn every_legal_model_behaviour_passes_even_when_throttled() {
 async fn saved_case(
     defect: Defect,
     mut run: Exploration,
-    is_wanted: impl Fn(&Finding) -> bool,
+    is_wanted: impl Fn(&FailureGroup) -> bool,
 ) -> Case {
     let finding = run.recovery.findings.iter().find(|it| is_wanted(it));
     let finding = finding.unwrap_or_else(|| panic!("{}", run.recovery));
     run.recovery.findings = vec![finding.clone()];
-    let (folder, mut options) = (tempfile::tempdir().unwrap(), save::Options::default());
+    let (folder, mut options) = (tempfile::tempdir().unwrap(), save::SaveOptions::default());
     options.folder = Some(folder.path().join("older"));
     (options.findings_max, options.tries_max) = (1, 500);
     // There are no item programs to shrink.
-    let pair = Pair {
+    let pair = ServicePair {
         target: service(defect),
         reference: service(NO_DEFECT),
         permitted: Arc::default(),
@@ -133,7 +133,7 @@ async fn saved_case(
         prefix: "lb-test".to_owned(),
         tears_down: false,
     };
-    let plan = Plan {
+    let plan = ItemSettings {
         seed: 7,
         steps: 0,
         jobs: 1,
@@ -151,12 +151,12 @@ async fn saved_case(
 #[tokio::test(start_paused = true)]
 async fn a_saved_finding_fails_until_the_service_is_fixed() {
     let run = explore(service(IGNORES_RESTORE_TIME), settings(0)).await;
-    let is_of_restore = |it: &Finding| it.cause == "point in time: missing items";
+    let is_of_restore = |it: &FailureGroup| it.cause == "point in time: missing items";
     let case = saved_case(IGNORES_RESTORE_TIME, run, is_of_restore).await;
     assert!(case.steps.len() <= 15, "{}", case.source);
     assert_eq!(case.clause(), "PITR-RESTORE-011");
     for (defect, fails) in [(IGNORES_RESTORE_TIME, true), (NO_DEFECT, false)] {
-        let mut summary = Summary::default();
+        let mut summary = RecoverySummary::default();
         Explorer::new(service(defect), settings(0))
             .replay(std::slice::from_ref(&case), &mut summary)
             .await;
@@ -179,10 +179,10 @@ async fn a_saved_finding_keeps_its_tier() {
     ] {
         let (mut search, mut data_only) = (settings(steps), settings(0));
         search.seed = 7;
-        data_only.gate = Expectations::default().gate(Tier::Data);
+        data_only.gate = ExpectedCauses::default().gate(Tier::Data);
         let run = explore(service(defect), search).await;
         let case = saved_case(defect, run, |it| it.tier == tier).await;
-        let mut summary = Summary::default();
+        let mut summary = RecoverySummary::default();
         Explorer::new(service(defect), data_only)
             .replay(std::slice::from_ref(&case), &mut summary)
             .await;
@@ -420,7 +420,7 @@ async fn the_sdk_sends_and_retries_every_request_of_a_recovery_program() {
     });
     let mut run = explore(check.wrap(factory).unwrap(), settings(200)).await;
     check.report(&mut run.recovery, &Default::default());
-    let Summary {
+    let RecoverySummary {
         findings,
         not_compared,
         ..

@@ -6,14 +6,16 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use lookback_cases::corpus::Source;
 use lookback_client::Target;
 use lookback_explore::judge::exploration::Exploration;
-use lookback_explore::judge::items::Pair;
+use lookback_explore::judge::items::ServicePair;
 use lookback_explore::judge::items::known::Matchers;
-use lookback_explore::judge::recovery::Summary;
-use lookback_explore::report::{Report, RunInfo};
+use lookback_explore::judge::recovery::RecoverySummary;
+use lookback_explore::report::{ItemReport, ItemRunInfo};
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save;
 use lookback_explore::search::items::explore;
-use lookback_explore::settings::{CampaignControl, Gate, Plan, Settings as ExploreSettings};
+use lookback_explore::settings::{
+    CampaignControl, FailingCauses, ItemSettings, Settings as ExploreSettings,
+};
 use lookback_in_process::model::Model;
 use lookback_reference::{Answer, Buckets, Service, Settings};
 use lookback_traffic::program::{Body, Program, ProgramStep, Programs, Reading};
@@ -34,10 +36,10 @@ fn service(behaviour: Behaviour) -> TargetFactory {
     })
 }
 
-fn pair(behaviour: Behaviour) -> Pair {
-    let mut gate = Gate::default();
+fn pair(behaviour: Behaviour) -> ServicePair {
+    let mut gate = FailingCauses::default();
     gate.needs_evidence = true;
-    Pair {
+    ServicePair {
         target: service(behaviour),
         reference: service(|call| call.forward()),
         permitted: Arc::default(),
@@ -47,8 +49,8 @@ fn pair(behaviour: Behaviour) -> Pair {
     }
 }
 
-fn plan() -> Plan {
-    Plan {
+fn plan() -> ItemSettings {
+    ItemSettings {
         seed: 35_731,
         steps: PLAN_STEPS,
         jobs: 1,
@@ -57,8 +59,8 @@ fn plan() -> Plan {
     }
 }
 
-async fn run(pair: &Pair) -> Exploration {
-    let info = RunInfo {
+async fn run(pair: &ServicePair) -> Exploration {
+    let info = ItemRunInfo {
         target: "service",
         against: "model",
         seed: plan().seed,
@@ -66,7 +68,7 @@ async fn run(pair: &Pair) -> Exploration {
         command: "lookback explore",
     };
     let campaign = explore(pair, &plan(), &CampaignControl::default()).await;
-    Exploration::new(Report::new(info, campaign), Summary::default())
+    Exploration::new(ItemReport::new(info, campaign), RecoverySummary::default())
 }
 
 /// Forwards a call, and edits the body of its error.
@@ -130,7 +132,7 @@ async fn a_scan_that_ignores_its_segments_gets_a_test() {
     });
     let run = run(&pair).await;
     let folder = tempfile::tempdir().unwrap();
-    let mut options = save::Options::default();
+    let mut options = save::SaveOptions::default();
     options.folder = Some(folder.path().to_owned());
     options.tries_max = 300;
     let saver = save::Saver::new(&options, &Source::BuiltIn, &run);
@@ -166,12 +168,12 @@ fn probe_settings() -> ExploreSettings {
     settings
 }
 
-async fn probed(behaviour: Behaviour) -> Summary {
+async fn probed(behaviour: Behaviour) -> RecoverySummary {
     probed_with(behaviour, probe_settings()).await
 }
 
-async fn probed_with(behaviour: Behaviour, settings: ExploreSettings) -> Summary {
-    let mut summary = Summary::default();
+async fn probed_with(behaviour: Behaviour, settings: ExploreSettings) -> RecoverySummary {
+    let mut summary = RecoverySummary::default();
     Explorer::new(service(behaviour), settings)
         .explore(&mut summary)
         .await;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use lookback_checker::{Contract, history};
-use lookback_gate::causes::{Gate, Options};
+use lookback_gate::causes::{Gate, GateOptions};
 use lookback_soak::{Listed, Recorded, Report};
 use serde_json::{Value, json};
 
@@ -59,7 +59,7 @@ pub fn status(report: Report, expected: &BTreeSet<String>) -> u8 {
 }
 
 fn status_beside(mut report: Report, listed: &Listed) -> u8 {
-    let options = Options {
+    let options = GateOptions {
         command: "soak",
         expectations: None,
         update_expectations: false,

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use lookback_checker::Contract;
 use lookback_command::{CommandError, INTERRUPTED, columns, print_diagnostic};
-use lookback_gate::baseline::{Comparison, Entry, Files, Scope, Standing};
+use lookback_gate::baseline::{BaselineStanding, Comparison, Entry, Files, Scope};
 use lookback_gate::files::write_report;
 use lookback_launch::started::Launcher;
 use lookback_reporting::incidents::IncidentLog;
@@ -169,7 +169,7 @@ pub async fn run(
     if is_interrupted {
         entries.insert(
             0,
-            Entry::new(Standing::Undecided, "the run was interrupted"),
+            Entry::new(BaselineStanding::Undecided, "the run was interrupted"),
         );
     }
     let mut evidence = suspects.evidence();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use lookback_account::names::now_ms;
 use lookback_command::{CommandError, columns, print_diagnostic, quote};
-use lookback_gate::causes::{Gate, Options};
+use lookback_gate::causes::{Gate, GateOptions};
 use lookback_gate::files::write_report;
 use lookback_gate::outcome::{FAILED, NOT_JUDGED};
 use lookback_gate::release::update_line;
@@ -30,7 +30,7 @@ pub struct SoakGate<'a> {
 impl<'a> SoakGate<'a> {
     /// Tries the output files, and reads the expectations.
     pub fn open(args: &'a SoakArgs) -> Result<Self, CommandError> {
-        let options = Options {
+        let options = GateOptions {
             command: "soak",
             expectations: args.expectations.as_ref(),
             update_expectations: args.update_expectations,

@@ -1,7 +1,7 @@
 //! The words of a gate's report, which the terminal and the page share.
 
 use lookback_command::counted;
-use lookback_gate::baseline::{self, Entry, Sides, Standing};
+use lookback_gate::baseline::{self, BaselineStanding, Entry, Sides};
 use lookback_reporting::incidents::Incidents;
 
 use super::{Comparison, Excess, Gate, GateReport, Totals, Verdict};
@@ -108,13 +108,13 @@ impl Comparison {
     fn entry(&self, verdict: Verdict, gate: &Gate) -> Option<Entry> {
         let problem = self.problem(verdict, gate.ratio_max())?;
         let (standing, kind) = match verdict {
-            Verdict::LeftOut => (Standing::LeftOut, None),
-            Verdict::Within => (Standing::Unsteady, None),
-            Verdict::NotJudged => (Standing::Undecided, Some("no verdict")),
+            Verdict::LeftOut => (BaselineStanding::LeftOut, None),
+            Verdict::Within => (BaselineStanding::Unsteady, None),
+            Verdict::NotJudged => (BaselineStanding::Undecided, Some("no verdict")),
             Verdict::Slower if self.errors == Excess::Sure => {
-                (Standing::Worse, Some("more errors"))
+                (BaselineStanding::Worse, Some("more errors"))
             }
-            Verdict::Slower => (Standing::Worse, Some("slower")),
+            Verdict::Slower => (BaselineStanding::Worse, Some("slower")),
         };
         let title = format!("{}: {}", self.operation, kind.unwrap_or(&problem));
         let entry = Entry::new(standing, title);
@@ -149,7 +149,7 @@ impl GateReport {
         let compared = ranked.iter().filter(|it| it.0 != Verdict::LeftOut).count();
         if compared == 0 {
             let title = "none of the operations works on the baseline";
-            entries.push(Entry::new(Standing::Undecided, title));
+            entries.push(Entry::new(BaselineStanding::Undecided, title));
         }
         baseline::Comparison {
             baseline: self.name(0).to_owned(),

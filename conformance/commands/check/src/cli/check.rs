@@ -37,7 +37,7 @@ use crate::check::{ExpectationFile, Selection};
 use crate::report::{Report, TargetReport, promises};
 use crate::{explain, specification};
 use case_files::OwnCaseFile;
-use output::Output;
+use output::RequestedReports;
 
 /// Runs the command and returns its exit status. `soak` is awaited if the level of `--level` needs one.
 ///
@@ -65,7 +65,7 @@ pub async fn run(
     }
 
     let resume_store = args.resume_store(&mut corpus)?;
-    let mut check = Check::prepare(
+    let mut check = CheckCommand::prepare(
         args,
         &corpus_source,
         &corpus,
@@ -100,7 +100,7 @@ pub async fn run(
 }
 
 /// One run of the command, with its options and files validated.
-struct Check<'a> {
+struct CheckCommand<'a> {
     args: &'a CheckArgs,
     corpus_source: &'a Source,
     corpus: &'a Corpus,
@@ -110,12 +110,12 @@ struct Check<'a> {
     declared_unsupported: UnsupportedCapabilities,
     expectation_file: ExpectationFile,
     resume_store: Option<Arc<ResumeStore>>,
-    output: Output<'a>,
+    output: RequestedReports<'a>,
     /// What goes wrong with the service; beside a baseline, with the change.
     incidents: IncidentLog,
 }
 
-impl<'a> Check<'a> {
+impl<'a> CheckCommand<'a> {
     /// Validates options and files before the target is contacted, because a run may take long.
     fn prepare(
         args: &'a CheckArgs,
@@ -132,7 +132,7 @@ impl<'a> Check<'a> {
         let declared_unsupported =
             UnsupportedCapabilities::declare_among(&args.lacks, &corpus.ids())
                 .map_err(|why| CommandError(format!("--lacks: {why}")))?;
-        let output = Output::new(args, selection, case_files)?;
+        let output = RequestedReports::new(args, selection, case_files)?;
         let mut expectation_file = args.expectation_file(corpus_source)?;
         if !selection.is_by_name() && args.is_external() {
             expectation_file.set_measured_with(match args.start_cmd {

@@ -6,7 +6,7 @@ use lookback_command::{CommandError, print};
 use super::args::TableArgs;
 use super::load_corpus;
 use crate::report::file::ReportFile;
-use crate::report::paths::Row;
+use crate::report::paths::PathsRow;
 use crate::report::table::{Column, MARKS, markdown, replace_section, totals};
 use crate::report::{paths, promises};
 
@@ -24,7 +24,7 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
     for path in &args.reports {
         let mut report = ReportFile::read(path)?.judged_if_complete();
         result_columns.push(Column::from(&report));
-        recovery_rows.push(Row::of_judged(&corpus, &report));
+        recovery_rows.push(PathsRow::of_judged(&corpus, &report));
         if report.profile == promises::PROFILE {
             report.promises = promises::rows(&corpus, &report);
             of_promises.push(report);
@@ -35,7 +35,7 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
         for name in Expectations::names(&corpus_source)? {
             if let Some(expectations) = Expectations::load(&corpus_source, &name)? {
                 result_columns.push(Column::of_expectations(&corpus, &expectations));
-                recovery_rows.push(Row::of_expectations(&corpus, &expectations));
+                recovery_rows.push(PathsRow::of_expectations(&corpus, &expectations));
             }
         }
     }

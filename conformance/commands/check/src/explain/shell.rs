@@ -18,7 +18,7 @@ const INLINE_BYTES_MAX: usize = 80;
 
 /// What a shell variable holds, which decides how it is put into JSON.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum VariableKind {
     /// A string that JSON needs no escapes for, such as a name or an ARN.
     Plain,
     /// Any string.
@@ -31,11 +31,11 @@ pub enum Kind {
 /// The kinds of the bindings that the script has set so far.
 #[derive(Clone, Debug, Default)]
 pub struct Variables {
-    kinds: BTreeMap<String, Kind>,
+    kinds: BTreeMap<String, VariableKind>,
 }
 
 impl Variables {
-    pub fn set(&mut self, name: &str, kind: Kind) {
+    pub fn set(&mut self, name: &str, kind: VariableKind) {
         self.kinds.insert(name.to_owned(), kind);
     }
 
@@ -43,31 +43,33 @@ impl Variables {
         self.kinds.contains_key(name)
     }
 
-    fn kind(&self, name: &str) -> Kind {
+    fn kind(&self, name: &str) -> VariableKind {
         match repetition(name) {
             Some((text, _)) => literal_kind(text),
-            None if name == "now" => Kind::Number,
-            None => self.kinds.get(name).copied().unwrap_or(Kind::Plain),
+            None if name == "now" => VariableKind::Number,
+            None => self.kinds.get(name).copied().unwrap_or(VariableKind::Plain),
         }
     }
 
     /// The kind of a value after its bindings are substituted.
-    pub fn kind_of(&self, value: &Value) -> Kind {
+    pub fn kind_of(&self, value: &Value) -> VariableKind {
         match value {
-            Value::Number(_) => Kind::Number,
+            Value::Number(_) => VariableKind::Number,
             Value::String(text) => match pieces(text).as_slice() {
                 [Piece::Name(name)] => self.kind(name),
-                parts if parts.iter().all(|part| self.is_plain(part)) => Kind::Plain,
-                _ => Kind::Text,
+                parts if parts.iter().all(|part| self.is_plain(part)) => VariableKind::Plain,
+                _ => VariableKind::Text,
             },
-            _ => Kind::Json,
+            _ => VariableKind::Json,
         }
     }
 
     fn is_plain(&self, piece: &Piece<'_>) -> bool {
         match piece {
-            Piece::Text(text) => literal_kind(text) == Kind::Plain,
-            Piece::Name(name) => matches!(self.kind(name), Kind::Plain | Kind::Number),
+            Piece::Text(text) => literal_kind(text) == VariableKind::Plain,
+            Piece::Name(name) => {
+                matches!(self.kind(name), VariableKind::Plain | VariableKind::Number)
+            }
         }
     }
 
@@ -88,7 +90,9 @@ impl Variables {
     pub fn json(&self, value: &Value) -> String {
         match value {
             Value::String(text) => match pieces(text).as_slice() {
-                [Piece::Name(name)] if matches!(self.kind(name), Kind::Number | Kind::Json) => {
+                [Piece::Name(name)]
+                    if matches!(self.kind(name), VariableKind::Number | VariableKind::Json) =>
+                {
                     format!("\0{}\0", expansion(name))
                 }
                 _ => self.json_string(text),
@@ -128,11 +132,11 @@ fn json_escape(text: &str) -> String {
     inner.unwrap_or_default().to_owned()
 }
 
-fn literal_kind(text: &str) -> Kind {
+fn literal_kind(text: &str) -> VariableKind {
     if json_escape(text) == text {
-        Kind::Plain
+        VariableKind::Plain
     } else {
-        Kind::Text
+        VariableKind::Text
     }
 }
 

@@ -13,7 +13,7 @@ use lookback_cases::program::{Action, Each};
 use lookback_cases::run;
 use serde_json::Value;
 
-use super::shell::{Kind, Variables, quote, text_word, variable, word};
+use super::shell::{VariableKind, Variables, quote, text_word, variable, word};
 use super::{condition, request};
 
 /// The endings of the pointers at which responses have strings that need no escapes.
@@ -167,8 +167,8 @@ impl ShellScript {
     pub fn bind(&mut self, name: &str, pointer: &str) {
         let kind = kind_at(pointer);
         let function = match kind {
-            Kind::Plain | Kind::Text => "text_at",
-            Kind::Number | Kind::Json => "json_at",
+            VariableKind::Plain | VariableKind::Text => "text_at",
+            VariableKind::Number | VariableKind::Json => "json_at",
         };
         let path = word(&condition::path(pointer, &self.variables));
         self.line(&format!("{}=$({function} {path})", variable(name)));
@@ -315,26 +315,26 @@ impl ShellScript {
     }
 
     /// The shell word for a computed value, and its kind.
-    fn computed(&self, value: &Value) -> (String, Kind) {
+    fn computed(&self, value: &Value) -> (String, VariableKind) {
         let call = only_field(value).filter(|(name, _)| name.starts_with('$'));
         let Some((name, Value::Array(arguments))) = call else {
             let text = self.variables.value_word(value);
             return (text, self.variables.kind_of(value));
         };
-        let (words, kinds): (Vec<String>, Vec<Kind>) =
+        let (words, kinds): (Vec<String>, Vec<VariableKind>) =
             arguments.iter().map(|it| self.computed(it)).unzip();
-        let text_kind = if kinds.iter().all(|kind| *kind == Kind::Plain) {
-            Kind::Plain
+        let text_kind = if kinds.iter().all(|kind| *kind == VariableKind::Plain) {
+            VariableKind::Plain
         } else {
-            Kind::Text
+            VariableKind::Text
         };
         let (function, kind) = match name {
-            "$add" => ("add", Kind::Number),
+            "$add" => ("add", VariableKind::Number),
             "$replace" => ("replace", text_kind),
             "$last" => ("after_last", text_kind),
             "$first" => ("before_first", text_kind),
             // The other functions compute expected export records, which a script only describes.
-            _ => return (self.variables.json_word(value), Kind::Json),
+            _ => return (self.variables.json_word(value), VariableKind::Json),
         };
         (format!("\"$({function} {})\"", words.join(" ")), kind)
     }
@@ -368,17 +368,17 @@ fn computed_export_fields(expectation: &Expectation) -> BTreeSet<&str> {
 }
 
 /// The kind of the value at a pointer into a response, by the naming conventions of the API.
-fn kind_at(pointer: &str) -> Kind {
+fn kind_at(pointer: &str) -> VariableKind {
     if pointer.ends_with("Time") {
-        Kind::Number
+        VariableKind::Number
     } else if PLAIN_ENDINGS.iter().any(|ending| pointer.ends_with(ending))
         || pointer.starts_with("/TableNames/")
     {
-        Kind::Plain
+        VariableKind::Plain
     } else if pointer.ends_with("/S") || pointer.ends_with("/N") {
-        Kind::Text
+        VariableKind::Text
     } else {
-        Kind::Json
+        VariableKind::Json
     }
 }
 

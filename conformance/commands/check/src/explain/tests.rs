@@ -2,7 +2,7 @@ use lookback_cases::case::load;
 use serde_json::json;
 
 use super::script;
-use super::shell::{Kind, Variables, quote, text_word};
+use super::shell::{VariableKind, Variables, quote, text_word};
 
 fn script_of(text: &str) -> String {
     script(&load::parse("group/name", "name.json", text).unwrap(), None)
@@ -76,9 +76,9 @@ fn assert_lines(steps: &str, lines: &[&str]) {
 #[test]
 fn a_binding_keeps_its_type_in_json() {
     let mut variables = Variables::default();
-    variables.set("at", Kind::Number);
-    variables.set("key", Kind::Json);
-    variables.set("policy", Kind::Text);
+    variables.set("at", VariableKind::Number);
+    variables.set("key", VariableKind::Json);
+    variables.set("policy", VariableKind::Text);
     let value = json!(["${at}", "${key}", "${name}", "${policy}"]);
     assert_eq!(
         variables.json_word(&value),

@@ -8,20 +8,20 @@ pub(crate) use defects::name_of_cause;
 
 use std::collections::BTreeMap;
 
-use lookback_cases::baseline::Examined;
+use lookback_cases::baseline::CheckedRun;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing as CaseStanding;
 use lookback_command::counted;
 use lookback_engine::baseline::{Sighting, Suspects};
-use lookback_gate::baseline::{ChangedRow, Comparison, Entry, Standing};
+use lookback_gate::baseline::{BaselineStanding, ChangedRow, Comparison, Entry};
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
 
-use super::paths::{LIVE_TABLE, Row};
+use super::paths::{LIVE_TABLE, PathsRow};
 use super::{Outcome, Report};
 
-pub type CaseSuspects<'a> = Suspects<'a, Examined>;
-pub type CaseSighting<'a> = Sighting<'a, Examined>;
+pub type CaseSuspects<'a> = Suspects<'a, CheckedRun>;
+pub type CaseSighting<'a> = Sighting<'a, CheckedRun>;
 
 /// How many further cases an entry names, unless it fails the gate.
 const NAMED_CASES_MAX: usize = 5;
@@ -40,7 +40,7 @@ impl Sources<'_> {
     fn listed(&self, mut entry: Entry, ids: Vec<String>) -> Entry {
         let others = ids.get(1..).unwrap_or_default();
         let count = match entry.standing {
-            Standing::Worse | Standing::Accepted => others.len(),
+            BaselineStanding::Worse | BaselineStanding::Accepted => others.len(),
             _ => others.len().min(NAMED_CASES_MAX),
         };
         let mut named = Vec::from_iter(others.iter().take(count).cloned());
@@ -86,8 +86,8 @@ pub fn conclude(
     let mut standings = BTreeMap::new();
     for entry in entries {
         let standing = match entry.standing {
-            Standing::Worse => CaseStanding::Unexpected,
-            Standing::Undecided => CaseStanding::Unsettled,
+            BaselineStanding::Worse => CaseStanding::Unexpected,
+            BaselineStanding::Undecided => CaseStanding::Unsettled,
             _ => CaseStanding::Expected,
         };
         for id in &entry.cases {
@@ -116,11 +116,12 @@ pub fn conclude(
 
 fn is_new_rejection(sighting: &CaseSighting<'_>) -> bool {
     let mut defects = sighting.difference.defects.iter();
-    sighting.standing == Standing::Worse && defects.any(|it| it.finding.is_wrong_rejection())
+    sighting.standing == BaselineStanding::Worse
+        && defects.any(|it| it.finding.is_wrong_rejection())
 }
 
 fn changed_rows(corpus: &Corpus, reports: [&Report; 2]) -> Vec<ChangedRow> {
-    let [before, now] = reports.map(|it| Row::of_judged(corpus, it));
+    let [before, now] = reports.map(|it| PathsRow::of_judged(corpus, it));
     let cells = before.cells.iter().zip(&now.cells);
     let rows = cells
         .filter(|(before, now)| now.differs_from(before))

@@ -7,7 +7,7 @@ use lookback_cases::corpus::Strength;
 use lookback_cases::expectations::changes::{Change, CountsAtPlace};
 use lookback_cases::expectations::{OWN, Standing};
 use lookback_cases::finding::{Finding, Findings, Tier};
-use lookback_cases::program::Kind;
+use lookback_cases::program::ProgramKind;
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_cases::words;
 use serde::{Deserialize, Serialize};
@@ -66,8 +66,8 @@ pub(super) fn selector<'a>(cases: impl IntoIterator<Item = &'a CaseReport>, id: 
 
 impl CaseReport {
     /// A report has no more of a case than its id.
-    pub(crate) fn kind(&self) -> Kind {
-        Kind::of_id(&self.id)
+    pub(crate) fn kind(&self) -> ProgramKind {
+        ProgramKind::of_id(&self.id)
     }
 
     /// The feature area of the case, such as `restore`: the first part of its id.

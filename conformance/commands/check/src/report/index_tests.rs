@@ -12,7 +12,7 @@ use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Verdict};
 
 use super::levels::Level;
-use super::paths::{Row, column_of, columns, shares};
+use super::paths::{PathsRow, column_of, columns, shares};
 use super::{Report, RunInfo, TargetReport};
 
 const CASE: &str = "backup-delete/answers-with-the-description-and-deleted";
@@ -87,7 +87,11 @@ fn reported(corpus: &Corpus, part: &str) -> String {
     };
     let criteria = Criteria::new(corpus, &Rules::default(), Tier::Wording);
     let report = Report::of_results(corpus, &runs, &criteria, info);
-    format!("{:?} {:?}", report.levels, Row::of_judged(corpus, &report))
+    format!(
+        "{:?} {:?}",
+        report.levels,
+        PathsRow::of_judged(corpus, &report)
+    )
 }
 
 #[test]

@@ -33,7 +33,7 @@ struct Document<'a> {
     against_baseline: Option<&'a Comparison>,
     /// With `--profile promises`: which of them the service keeps.
     #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
-    promises: &'a [super::promises::Row],
+    promises: &'a [super::promises::PromiseRow],
     /// The warnings that the run has printed.
     // Only for the schema: `lookback_command::write` adds them to every report.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

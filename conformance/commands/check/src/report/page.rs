@@ -15,7 +15,7 @@ use lookback_page::document;
 use maud::{PreEscaped, html};
 
 use super::changes::between;
-use super::paths::Row;
+use super::paths::PathsRow;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing;
 
@@ -53,7 +53,7 @@ pub fn render(
                 PageGate::Expectations => { (head::against_expectations(outcome)) }
                 PageGate::Baseline(comparison) => { (comparison.section()) }
             }
-            (head::header(report, &Row::of_judged(corpus, report), outcome, before, changes.as_deref(), gate))
+            (head::header(report, &PathsRow::of_judged(corpus, report), outcome, before, changes.as_deref(), gate))
             (head::levels(&report.levels))
             @if let Some(changes) = &changes { (head::baseline_changes(changes, report)) }
             (head::causes(&causes))

@@ -18,7 +18,7 @@ use lookback_cases::case::Case;
 use lookback_cases::case::dimension::Dimension;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Expectations;
-use lookback_cases::expectations::known::Entry;
+use lookback_cases::expectations::known::KnownFinding;
 use lookback_cases::finding::{Blamed, Findings, RecoveryPath, Tier, Verdict};
 use lookback_cases::pattern::difference::shortened;
 use lookback_cases::run::CaseResult;
@@ -56,7 +56,7 @@ enum PathAnswer {
 
 /// The table row of one service.
 #[derive(Clone, Debug)]
-pub struct Row {
+pub struct PathsRow {
     title: String,
     is_retired: bool,
     pub(super) cells: Vec<Cell>,
@@ -174,7 +174,7 @@ impl PathQuestion for TableOfPaths<'_> {
     }
 }
 
-impl Row {
+impl PathsRow {
     /// The row for a report.
     pub fn of_judged(corpus: &Corpus, report: &Report) -> Self {
         let runs: BTreeMap<_, _> = report.cases.iter().map(|case| (&case.id, case)).collect();
@@ -187,7 +187,11 @@ impl Row {
                 Some(run) if row.live_ids.contains(&case.id) => run.findings(),
                 _ => continue,
             };
-            let entries = Vec::from_iter(findings.iter().filter_map(|it| Entry::all_of(it).pop()));
+            let entries = Vec::from_iter(
+                findings
+                    .iter()
+                    .filter_map(|it| KnownFinding::all_of(it).pop()),
+            );
             let all = Vec::from_iter(&entries);
             for (finding, entry) in findings.iter().zip(&entries) {
                 // Items that a wrong response explains are listed as that response.
@@ -455,7 +459,7 @@ pub(super) fn table(rows: impl IntoIterator<Item = (&'static str, String)>) -> S
 
 /// A Markdown table with a row for each service and a column for each path. It shows today's services, so it leaves out a
 /// service whose expectations are `retired`.
-pub fn markdown(rows: &[Row]) -> String {
+pub fn markdown(rows: &[PathsRow]) -> String {
     let line = |first: &str, cells: &[&str]| format!("| {first} | {} |\n", cells.join(" | "));
     let names = Vec::from_iter([LIVE_TABLE].into_iter().chain(columns().map(column_name)));
     let mut table = line("service", &names) + &line("---", &vec!["---"; names.len()]);

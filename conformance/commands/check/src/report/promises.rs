@@ -64,7 +64,7 @@ impl Answer {
 /// One promise, and whether the service keeps it.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[schemars(rename = "Promise")]
-pub struct Row {
+pub struct PromiseRow {
     /// Its id in `corpus/promises.json`.
     pub id: &'static str,
     /// The promise.
@@ -90,7 +90,7 @@ pub struct Row {
     is_partly_kept: bool,
 }
 
-impl Row {
+impl PromiseRow {
     /// Whether it gives status 3.
     fn is_inconclusive(&self) -> bool {
         self.answer == Answer::NotJudged && !self.is_partly_kept
@@ -130,12 +130,12 @@ impl PromiseSign {
 }
 
 /// The row of each promise.
-pub fn rows(corpus: &Corpus, report: &Report) -> Vec<Row> {
+pub fn rows(corpus: &Corpus, report: &Report) -> Vec<PromiseRow> {
     let rows = Promise::all().iter().map(|it| row(corpus, report, it));
     rows.collect()
 }
 
-fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> Row {
+fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRow {
     let (mut counted, mut left_out) = (Vec::new(), Vec::new());
     for sampled in &promise.sample {
         match shown(corpus, report, promise, sampled) {
@@ -178,7 +178,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> Row {
     if answer != Answer::Kept {
         left_out.clear();
     }
-    Row {
+    PromiseRow {
         id: &promise.id,
         text: &promise.text,
         clauses: &promise.clauses,
@@ -210,7 +210,7 @@ fn run_of<'r>(report: &'r Report, sampled: &Sampled) -> Option<&'r CaseReport> {
 }
 
 /// Adds to the row of the rate limits what the throttles of all cases have shown.
-pub fn add_throttles(rows: &mut [Row], throttles: &Throttles) {
+pub fn add_throttles(rows: &mut [PromiseRow], throttles: &Throttles) {
     let operations = breach::operations(None).iter();
     let too_early = operations
         .copied()

@@ -9,7 +9,7 @@ mod summary;
 use comfy_table::{CellAlignment, Table, presets};
 use lookback_command::{counted, sanitised};
 
-use super::paths::Row;
+use super::paths::PathsRow;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing;
 use lookback_cases::run::Verdict;
@@ -49,7 +49,7 @@ pub fn of_run(
     names_cases: bool,
     corpus: &Corpus,
 ) -> String {
-    let paths = Row::of_judged(corpus, report);
+    let paths = PathsRow::of_judged(corpus, report);
     render(report, layout, outcome, is_gate, names_cases, Some(&paths))
 }
 
@@ -59,7 +59,7 @@ pub(super) fn render(
     outcome: &Outcome,
     is_gate: bool,
     names_cases: bool,
-    paths: Option<&Row>,
+    paths: Option<&PathsRow>,
 ) -> String {
     let mut cases = causes::cases_in_fix_order(report);
     cases.retain(|case| match (layout.verbose || names_cases, is_gate) {
@@ -105,7 +105,7 @@ pub(super) fn render(
 }
 
 /// For the live table and each recovery path, whether the right data comes back.
-fn table_of_paths(paths: &Row, report: &Report, remarks_max: usize) -> String {
+fn table_of_paths(paths: &PathsRow, report: &Report, remarks_max: usize) -> String {
     super::paths::table(paths.cells_to_show(report).iter().map(|cell| {
         let remarks = paths.remarks(cell, report).into_iter().take(remarks_max);
         let remarks = String::from_iter(remarks.map(|it| format!("\n  {it}")));

@@ -4,7 +4,7 @@
 //! `cli/baseline.rs` calls [`Builds::accept`] before the search. An accepted regression is still listed in the report, but does not fail
 //! the run.
 
-use lookback_cases::baseline::cause::Cause;
+use lookback_cases::baseline::cause::DefectCause;
 use lookback_cases::case::Case;
 use lookback_cases::finding::{Tier, mask_volatile};
 use lookback_command::CommandError;
@@ -13,28 +13,28 @@ use lookback_engine::baseline::RunPair;
 use super::Builds;
 use super::build::Sample;
 use super::findings::name_of;
-use crate::judge::items::difference::Kind;
-use crate::judge::items::execute::WrongPart;
+use crate::judge::items::difference::DifferenceKind;
+use crate::judge::items::execute::DifferingPart;
 
 /// The cause that `check` would give this difference of an item program, and from which its name follows. `None` for wrong data and
 /// for a missing response, which are named by their titles.
-pub(super) fn cause_of(part: &WrongPart) -> Option<Cause> {
+pub(super) fn cause_of(part: &DifferingPart) -> Option<DefectCause> {
     let difference = &part.difference.cause;
     match difference.kind {
         // The target accepts an invalid request, so it has lost a validation. The reference's error message identifies which.
-        Kind::Accepted => Cause::of_lost_check(&difference.expected),
-        Kind::Refused | Kind::Error | Kind::Message => {
+        DifferenceKind::Accepted => DefectCause::of_lost_check(&difference.expected),
+        DifferenceKind::Refused | DifferenceKind::Error | DifferenceKind::Message => {
             let rejection = part.rejection.as_ref()?;
-            Some(Cause::of_rejection(
+            Some(DefectCause::of_rejection(
                 &difference.operation,
                 &rejection.error,
                 &rejection.message,
             ))
         }
-        Kind::Body if difference.tier() != Tier::Data => {
-            Some(Cause::Member(mask_volatile(&difference.at)))
+        DifferenceKind::Body if difference.tier() != Tier::Data => {
+            Some(DefectCause::Member(mask_volatile(&difference.at)))
         }
-        Kind::Body | Kind::Unanswered => None,
+        DifferenceKind::Body | DifferenceKind::Unanswered => None,
     }
 }
 

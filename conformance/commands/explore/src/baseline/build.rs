@@ -4,7 +4,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::{StreamExt as _, TryStreamExt as _};
-use lookback_cases::baseline::{self, Examined, Results};
+use lookback_cases::baseline::{self, CheckResults, CheckedRun};
 use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 use lookback_command::CommandError;
@@ -13,12 +13,12 @@ use lookback_gate::baseline::Scope;
 use lookback_traffic::program::Program as ItemProgram;
 
 use crate::draw::{Drawn, ONLY_POSITION};
-use crate::judge::items::Pair;
-use crate::judge::items::difference::Kind;
-use crate::judge::items::execute::{ProgramResult, WrongPart};
+use crate::judge::items::ServicePair;
+use crate::judge::items::difference::DifferenceKind;
+use crate::judge::items::execute::{DifferingPart, ProgramResult};
 use crate::run::Explorer;
 use crate::run::recovery::Execution;
-use crate::settings::Plan;
+use crate::settings::ItemSettings;
 use crate::shrink::truncate_after;
 
 /// One build of a service.
@@ -28,7 +28,7 @@ pub struct Build {
     /// Runs saved cases and recovery programs, and owns the processes of the build.
     pub explorer: Explorer,
     /// This build, paired with the reference service that gives the expected responses to item programs.
-    pub pair: Pair,
+    pub pair: ServicePair,
 }
 
 /// A program or saved case that runs on both builds.
@@ -102,23 +102,23 @@ impl Sample {
 /// One thing that a run gets wrong.
 #[derive(Clone)]
 pub(super) enum Defect {
-    OfCase(baseline::Defect),
-    OfItems(Box<WrongPart>),
+    OfCase(baseline::RunDefect),
+    OfItems(Box<DifferingPart>),
 }
 
 /// The result of a sample on one build.
 #[derive(Clone)]
-pub(super) struct Run {
-    pub results: Results<Defect>,
+pub(super) struct SampleResult {
+    pub results: CheckResults<Defect>,
     /// Set for a saved case or a recovery program.
-    case: Option<Box<Examined>>,
+    case: Option<Box<CheckedRun>>,
     /// Why some calls of an item program have no verdict, if that is so.
     why_unjudged: Option<String>,
 }
 
-impl Run {
+impl SampleResult {
     pub fn of_case(result: CaseResult) -> Self {
-        let examined = Examined::new(result);
+        let examined = CheckedRun::new(result);
         Self {
             results: examined.results.map(|it| Defect::OfCase(it.clone())),
             case: Some(Box::new(examined)),
@@ -157,10 +157,10 @@ impl Run {
     }
 }
 
-impl SampleRun for Run {
+impl SampleRun for SampleResult {
     type Defect = Defect;
 
-    fn results(&self) -> &Results<Defect> {
+    fn results(&self) -> &CheckResults<Defect> {
         &self.results
     }
 
@@ -182,15 +182,15 @@ impl SampleRun for Run {
 
     fn step_of(defect: &Defect) -> Option<usize> {
         match defect {
-            Defect::OfCase(defect) => Examined::step_of(defect),
+            Defect::OfCase(defect) => CheckedRun::step_of(defect),
             Defect::OfItems(part) => Some(part.difference.step),
         }
     }
 
     fn is_crash(defect: &Defect) -> bool {
         match defect {
-            Defect::OfCase(defect) => Examined::is_crash(defect),
-            Defect::OfItems(part) => part.difference.cause.kind == Kind::Unanswered,
+            Defect::OfCase(defect) => CheckedRun::is_crash(defect),
+            Defect::OfItems(part) => part.difference.cause.kind == DifferenceKind::Unanswered,
         }
     }
 }
@@ -220,16 +220,19 @@ impl Build {
     }
 
     /// Like [`Self::jobs`], for item programs, whose number of jobs is in `plan`.
-    pub(super) fn item_jobs(&self, plan: &Plan) -> usize {
+    pub(super) fn item_jobs(&self, plan: &ItemSettings) -> usize {
         self.explorer.pool.count_max.unwrap_or(plan.jobs).max(1)
     }
 
-    pub(super) async fn run(&self, sample: &Sample) -> Result<Run, CommandError> {
+    pub(super) async fn run(&self, sample: &Sample) -> Result<SampleResult, CommandError> {
         self.run_waiting(sample, None).await
     }
 
     /// The results, in the order of the samples.
-    pub(super) async fn run_each(&self, samples: &[Sample]) -> Result<Vec<Run>, CommandError> {
+    pub(super) async fn run_each(
+        &self,
+        samples: &[Sample],
+    ) -> Result<Vec<SampleResult>, CommandError> {
         let runs = Vec::from_iter(samples.iter().map(|it| self.run(it)));
         futures::stream::iter(runs)
             .buffered(self.jobs())
@@ -243,13 +246,15 @@ impl Build {
         &self,
         sample: &Sample,
         wait_s_max: Option<u64>,
-    ) -> Result<Run, CommandError> {
+    ) -> Result<SampleResult, CommandError> {
         match sample {
             Sample::Saved(program) | Sample::Recovery { program, .. } => {
                 let wait_s_max = wait_s_max.unwrap_or(self.explorer.settings().wait_s_max);
-                Ok(Run::of_case(self.run_case(program, wait_s_max).await?))
+                Ok(SampleResult::of_case(
+                    self.run_case(program, wait_s_max).await?,
+                ))
             }
-            Sample::Items(program) => Ok(Run::of_items(&self.run_items(program).await?)),
+            Sample::Items(program) => Ok(SampleResult::of_items(&self.run_items(program).await?)),
         }
     }
 
@@ -279,7 +284,7 @@ impl Build {
         // The lease gives this program a process of the build, its own or the shared one, until this function returns.
         let lease = self.explorer.pool.lease().await;
         let lease = lease.map_err(|it| self.error(it))?;
-        let pair = Pair {
+        let pair = ServicePair {
             target: lease.factory(),
             ..self.pair.clone()
         };

@@ -14,18 +14,18 @@ use lookback_command::{CommandError, Shard};
 use lookback_engine::baseline::{RunPair, SampleRun as _};
 
 use super::Builds;
-use super::build::{Run, Sample};
+use super::build::{Sample, SampleResult};
 use super::findings::{count_of_common_checks, entries_of};
 use super::repeat::{Draw, Recipe};
 use crate::judge::items::execute::ProgramResult;
 use crate::judge::items::results::CampaignResult;
-use crate::judge::recovery::Summary;
+use crate::judge::recovery::RecoverySummary;
 use crate::run::recovery::{Execution, model_failure};
 
 /// A sample that has run on the change, and not yet on the baseline.
 struct HalfRun {
     sample: Sample,
-    on_change: Run,
+    on_change: SampleResult,
     draw: Draw,
     /// See [`Recipe::wait_s_max`].
     wait_s_max: Option<u64>,
@@ -50,7 +50,7 @@ impl HalfRun {
         let redraw = execution.redraw.clone();
         Self {
             sample: cut(Sample::of_execution(execution)),
-            on_change: Run::of_case(execution.run.clone()),
+            on_change: SampleResult::of_case(execution.run.clone()),
             draw: Arc::new(move || cut(Sample::of_drawn(redraw()))),
             wait_s_max: Some(wait_s_max),
         }
@@ -73,7 +73,11 @@ impl Builds<'_> {
     ///
     /// # Errors
     /// A build cannot be reached.
-    pub async fn replay(&self, cases: &[Case], summary: &mut Summary) -> Result<(), CommandError> {
+    pub async fn replay(
+        &self,
+        cases: &[Case],
+        summary: &mut RecoverySummary,
+    ) -> Result<(), CommandError> {
         let samples: Vec<Sample> = cases
             .iter()
             .map(|case| Sample::saved(case.program().clone()))
@@ -81,7 +85,7 @@ impl Builds<'_> {
         let runs = self.change.run_each(&samples).await?;
         // A case that restarts the service cannot run unless Lookback has started that itself. It does not count as replayed.
         let needs_restarts = Some(Prerequisite::Restarts.reason());
-        for result in runs.iter().filter_map(Run::case_result) {
+        for result in runs.iter().filter_map(SampleResult::case_result) {
             if result.reason == needs_restarts {
                 summary.lacked_restarts.push(result.id.clone());
             }
@@ -157,7 +161,7 @@ impl Builds<'_> {
         let result = self.change.run_items(&program).await?;
         let half_run = HalfRun {
             sample: Sample::Items(program),
-            on_change: Run::of_items(&result),
+            on_change: SampleResult::of_items(&result),
             draw: Arc::new(move || Sample::Items(plan.program(number))),
             wait_s_max: None,
         };
@@ -175,7 +179,7 @@ impl Builds<'_> {
             );
         }
         let running = futures::stream::iter(running).buffered(self.baseline.jobs());
-        let baseline_runs: Vec<Run> = running.try_collect().await?;
+        let baseline_runs: Vec<SampleResult> = running.try_collect().await?;
         for (half_run, on_baseline) in half_runs.into_iter().zip(baseline_runs) {
             let pair = RunPair {
                 sample: self.keep_recipe(&half_run),
@@ -213,7 +217,7 @@ impl Builds<'_> {
         id
     }
 
-    fn count_compared(&self, pair: &RunPair<Run>, sample: &Sample) {
+    fn count_compared(&self, pair: &RunPair<SampleResult>, sample: &Sample) {
         let count = count_of_common_checks(pair, sample);
         let mut state = self.state();
         match sample {
@@ -222,14 +226,14 @@ impl Builds<'_> {
         }
     }
 
-    fn may_be_worse(&self, pair: &RunPair<Run>) -> bool {
+    fn may_be_worse(&self, pair: &RunPair<SampleResult>) -> bool {
         let suspects = self.driver.suspects();
         let worse = pair.worse(self.tier);
         pair.change.is_behind(&pair.baseline) || worse.iter().any(|it| !suspects.accepts(it))
     }
 
     /// Gives a pair to the driver. Unless that needs it for reruns, reports it at once, so that a long search does not fill the memory.
-    fn add(&self, pair: RunPair<Run>) {
+    fn add(&self, pair: RunPair<SampleResult>) {
         let id = pair.sample.clone();
         self.driver.add(pair);
         let mut suspects = self.driver.suspects();

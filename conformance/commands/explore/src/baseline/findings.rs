@@ -2,20 +2,20 @@
 //!
 //! A *check* is one judged result, such as the response to a step, and a [`Tier`] is the severity of a wrong one.
 
-use lookback_cases::baseline::cause::Cause;
+use lookback_cases::baseline::cause::DefectCause;
 use lookback_cases::baseline::{self, CheckId};
 use lookback_cases::finding::{RecoveryPath, Tier, mask_volatile};
 use lookback_cases::knowledge::{self, rule_of_finding};
 use lookback_cases::{story, words};
 use lookback_engine::baseline::{EARLY_END, RunPair, Sighting, Suspect, Suspects};
-use lookback_gate::baseline::{Entry, Sides, Standing};
+use lookback_gate::baseline::{BaselineStanding, Entry, Sides};
 use lookback_reporting::story::Event;
 
 use super::accept;
-use super::build::{Defect, Run, Sample};
+use super::build::{Defect, Sample, SampleResult};
 use crate::draw::Drawn;
-use crate::judge::items::difference::Kind;
-use crate::judge::items::execute::{Difference, WrongPart};
+use crate::judge::items::difference::DifferenceKind;
+use crate::judge::items::execute::{DifferingPart, DifferingStep};
 use crate::report::truncate;
 
 /// A check that one run gets wrong in places where the other run does not, or the early end of a run.
@@ -38,7 +38,7 @@ pub(super) struct Discrepancy {
     /// The calls that lead to the defect.
     pub events: Vec<Event>,
     /// For an item program, the first wrong place.
-    pub difference: Option<Difference>,
+    pub difference: Option<DifferingStep>,
 }
 
 impl Discrepancy {
@@ -47,7 +47,7 @@ impl Discrepancy {
         Self {
             step: None,
             tier: Tier::Behaviour,
-            name: Cause::Title(title.clone(), None).name(),
+            name: DefectCause::Title(title.clone(), None).name(),
             headline: title.clone(),
             title,
             place: String::new(),
@@ -70,14 +70,14 @@ impl Discrepancy {
     }
 
     /// Describes a defect of a recovery program or a saved case.
-    fn of_case(defect: &baseline::Defect) -> Self {
+    fn of_case(defect: &baseline::RunDefect) -> Self {
         let finding = defect.example();
         let clause_of_path = finding.recovery_path().map(RecoveryPath::guarantee_clause);
         let clause = finding.clause.as_deref().or(clause_of_path);
         let title = words::cause(&finding);
         // The name for `--accept` comes from the cause that `check` would give the finding.
         let lost_check = None;
-        let cause = Cause::of(
+        let cause = DefectCause::of(
             &finding,
             lost_check,
             mask_volatile(&title),
@@ -96,11 +96,11 @@ impl Discrepancy {
     }
 
     /// Like [`Self::of_case`], for a wrong part of a response in an item program.
-    fn of_items(part: &WrongPart) -> Self {
+    fn of_items(part: &DifferingPart) -> Self {
         let difference = &part.difference;
         let cause = &difference.cause;
         let title = match cause.kind {
-            Kind::Body => format!("{} differs at {}", cause.operation, cause.at),
+            DifferenceKind::Body => format!("{} differs at {}", cause.operation, cause.at),
             _ => cause.to_string(),
         };
         let mut discrepancy = Self {
@@ -126,7 +126,7 @@ impl Discrepancy {
     }
 
     /// Describes the most severe defect of a difference, and the result of the other run.
-    pub fn of(sighting: &Sighting<'_, Run>) -> Option<Self> {
+    pub fn of(sighting: &Sighting<'_, SampleResult>) -> Option<Self> {
         let difference = &sighting.difference;
         let mut discrepancy = Self::of_defect(difference.defects.first()?);
         discrepancy.tier = difference.tier;
@@ -146,17 +146,20 @@ impl Discrepancy {
     /// `saved_case` is the id of its sample, if that is one. `evidence` says how often it has recurred, if it was a suspect.
     fn entry(
         self,
-        standing: Standing,
+        standing: BaselineStanding,
         saved_case: Option<&str>,
         evidence: Option<String>,
     ) -> Entry {
         let mut sides = self.sides;
         // An improvement is a defect of the baseline, so its two sides are reversed.
-        if standing == Standing::Better {
+        if standing == BaselineStanding::Better {
             std::mem::swap(&mut sides.baseline, &mut sides.change);
         }
         let clause = self.clause.as_deref().and_then(knowledge::clause);
-        let keeps_from_passing = matches!(standing, Standing::Worse | Standing::Undecided);
+        let keeps_from_passing = matches!(
+            standing,
+            BaselineStanding::Worse | BaselineStanding::Undecided
+        );
         let facts = [
             ("case", saved_case.map(str::to_owned)),
             ("step", Some(self.place).filter(|it| !it.is_empty())),
@@ -181,19 +184,22 @@ impl Discrepancy {
 }
 
 /// The name by which `--accept` covers all differences with the cause of this one.
-pub(super) fn name_of(sighting: &Sighting<'_, Run>) -> Option<String> {
+pub(super) fn name_of(sighting: &Sighting<'_, SampleResult>) -> Option<String> {
     Some(Discrepancy::of_defect(sighting.difference.defects.first()?).name)
 }
 
 /// An entry for each difference in the sample of this `first` pair, with its tier. Earlier steps come first.
-pub(super) fn entries_of(suspects: &Suspects<'_, Run>, first: &RunPair<Run>) -> Vec<(Tier, Entry)> {
+pub(super) fn entries_of(
+    suspects: &Suspects<'_, SampleResult>,
+    first: &RunPair<SampleResult>,
+) -> Vec<(Tier, Entry)> {
     let id = first.sample.as_str();
     // Only a saved case has the same id in the runner as in the comparison.
     let is_saved = first.change.case_result().is_some_and(|it| it.id == id);
     let trial = suspects.trial();
     let mut entries = Vec::new();
-    let mut add = |discrepancy: Discrepancy, standing: Standing, suspect: Suspect| {
-        let was_tried = trial.has(&suspect) && standing != Standing::Better;
+    let mut add = |discrepancy: Discrepancy, standing: BaselineStanding, suspect: Suspect| {
+        let was_tried = trial.has(&suspect) && standing != BaselineStanding::Better;
         let evidence = was_tried.then(|| trial.evidence(&suspect));
         let tier = discrepancy.tier;
         let entry = discrepancy.entry(standing, is_saved.then_some(id), evidence);
@@ -219,7 +225,7 @@ pub(super) fn entries_of(suspects: &Suspects<'_, Run>, first: &RunPair<Run>) -> 
 
 /// How many checks that count as coverage were judged in both runs. For a recovery program those are the comparisons of recovered
 /// items, and for an item program its calls after the creation of the tables. A saved case has none.
-pub(super) fn count_of_common_checks(pair: &RunPair<Run>, sample: &Sample) -> u64 {
+pub(super) fn count_of_common_checks(pair: &RunPair<SampleResult>, sample: &Sample) -> u64 {
     let baseline = &pair.baseline.results;
     let change = &pair.change.results;
     let count = match sample {

@@ -12,7 +12,7 @@ use lookback_command::{CommandError, print_diagnostic};
 use lookback_engine::baseline::{Job, Repeater, RunPair};
 use lookback_gate::baseline::Scope;
 
-use super::build::{Run, Sample};
+use super::build::{Sample, SampleResult};
 use super::{Build, Builds};
 
 /// Returns the same sample at each call.
@@ -34,7 +34,7 @@ struct Renewed {
 }
 
 impl Renewed {
-    async fn run(&self, recipe: &Recipe) -> Result<RunPair<Run>, CommandError> {
+    async fn run(&self, recipe: &Recipe) -> Result<RunPair<SampleResult>, CommandError> {
         let sample = (recipe.draw)();
         let (baseline, change) = futures::try_join!(
             self.baseline.run_waiting(&sample, recipe.wait_s_max),
@@ -66,7 +66,7 @@ impl Builds<'_> {
         &self,
         scope: Scope,
         recipes: &[Recipe],
-        mut on_pair: impl FnMut(RunPair<Run>),
+        mut on_pair: impl FnMut(RunPair<SampleResult>),
     ) -> Result<bool, CommandError> {
         if self.has_given_up() {
             return Ok(false);
@@ -89,13 +89,16 @@ impl Builds<'_> {
     }
 }
 
-impl Repeater<Run> for Builds<'_> {
+impl Repeater<SampleResult> for Builds<'_> {
     /// The search needs the other cores.
     async fn turns_max(&self) -> usize {
         1
     }
 
-    async fn repeat(&self, turns: &[Vec<Job>]) -> Result<Vec<Vec<RunPair<Run>>>, CommandError> {
+    async fn repeat(
+        &self,
+        turns: &[Vec<Job>],
+    ) -> Result<Vec<Vec<RunPair<SampleResult>>>, CommandError> {
         let mut results = Vec::new();
         for jobs in turns {
             let recipes = Vec::from_iter(jobs.iter().filter_map(|job| {
@@ -121,7 +124,7 @@ impl Repeater<Run> for Builds<'_> {
     async fn repeat_whole_run(
         &self,
         suspected: &[&str],
-        on_pair: impl FnMut(RunPair<Run>),
+        on_pair: impl FnMut(RunPair<SampleResult>),
     ) -> Result<bool, CommandError> {
         print_diagnostic("progress: the whole search again, for what did not recur alone");
         let mut recipes = self.state().recipes.clone();

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use lookback_cases::baseline::Results;
+use lookback_cases::baseline::CheckResults;
 use lookback_cases::corpus::Source;
 use lookback_cases::finding::{Findings, Got, Tier};
 use lookback_cases::program::Program;
@@ -16,16 +16,16 @@ use lookback_cases::run::CaseResult;
 use lookback_cases::words;
 use lookback_command::CommandError;
 use lookback_engine::baseline::{Repeater as _, SampleRun as _};
-use lookback_gate::baseline::Standing;
-use lookback_reproduce::{Failure, NotReproduced, Reproduction, reproduce};
+use lookback_gate::baseline::BaselineStanding;
+use lookback_reproduce::{NotReproduced, Reproduction, TrackedFailure, reproduce};
 
 use super::Builds;
-use super::build::{Run, Sample};
+use super::build::{Sample, SampleResult};
 use super::findings::Discrepancy;
-use crate::judge::items::Pair;
-use crate::judge::recovery::Finding;
-use crate::save::{Entry, Options, Progress, clauses, internal_error};
-use crate::shrink::Shrunk;
+use crate::judge::items::ServicePair;
+use crate::judge::recovery::FailureGroup;
+use crate::save::{FailingProgram, SaveOptions, ShrinkProgress, clauses, internal_error};
+use crate::shrink::ShrunkItemProgram;
 use crate::shrink::assertion::Gaps;
 
 /// The least severe tier, so that defects of every severity count while shrinking. The tier of the regression would be too strict a
@@ -37,8 +37,8 @@ struct Regression {
     discrepancy: Discrepancy,
     /// The program or the saved case that has shown it, up to its step.
     sample: Sample,
-    on_baseline: Run,
-    on_change: Run,
+    on_baseline: SampleResult,
+    on_change: SampleResult,
 }
 
 /// A saved case that reproduces one regression.
@@ -57,9 +57,9 @@ impl Builds<'_> {
     pub async fn save(
         &self,
         source: &Source,
-        options: &Options,
+        options: &SaveOptions,
         command: &str,
-        progress: &Progress,
+        progress: &ShrinkProgress,
     ) -> Result<Vec<Saved>, CommandError> {
         let regressions = self.regressions(options.findings_max);
         let shrinks = regressions
@@ -74,7 +74,7 @@ impl Builds<'_> {
     fn regressions(&self, count_max: usize) -> Vec<Regression> {
         let suspects = self.driver.suspects();
         let mut worse = suspects.sightings();
-        worse.retain(|it| it.standing == Standing::Worse);
+        worse.retain(|it| it.standing == BaselineStanding::Worse);
         worse.retain(|it| !suspects.trial().needs_whole_run(&it.suspect()));
         worse.sort_by_key(|it| it.difference.tier);
         let mut titles = BTreeSet::new();
@@ -101,9 +101,9 @@ impl Builds<'_> {
         &self,
         regression: &Regression,
         source: &Source,
-        options: &Options,
+        options: &SaveOptions,
         command: &str,
-        progress: &Progress,
+        progress: &ShrinkProgress,
     ) -> Result<Option<Saved>, CommandError> {
         let Some(mut entry) = self.entry_of(regression, options, command).await else {
             return Ok(None);
@@ -152,7 +152,7 @@ impl Builds<'_> {
         // Every defect is a difference from a run that has no results.
         let has_defect = !on_change
             .results
-            .differences(&Results::default(), ANY_TIER)
+            .differences(&CheckResults::default(), ANY_TIER)
             .is_empty();
         if has_defect {
             let on_baseline = self.baseline.run(&sample).await.ok()?;
@@ -165,37 +165,40 @@ impl Builds<'_> {
         Some(result)
     }
 
-    /// The unshrunk program of a regression as an [`Entry`], the form in which a failure is shrunk and saved. `None` if no case can show it.
+    /// The unshrunk program of a regression as an [`FailingProgram`], the form in which a failure is shrunk and saved. `None` if no case can show it.
     async fn entry_of(
         &self,
         regression: &Regression,
-        options: &Options,
+        options: &SaveOptions,
         command: &str,
-    ) -> Option<Entry> {
+    ) -> Option<FailingProgram> {
         let Sample::Items(program) = &regression.sample else {
-            return Entry::of_finding(&finding_of(regression)?, command);
+            return FailingProgram::of_finding(&finding_of(regression)?, command);
         };
-        let whole = Shrunk::as_found(regression.discrepancy.difference.clone()?, program.clone());
+        let whole = ShrunkItemProgram::as_found(
+            regression.discrepancy.difference.clone()?,
+            program.clone(),
+        );
         // The case that is made from an item program is tried at once, with its waits (`Gaps::Kept`). So reserve a process of the change.
         let lease = self.change.explorer.pool.lease().await.ok()?;
-        let pair = Pair {
+        let pair = ServicePair {
             target: lease.factory(),
             ..self.change.pair.clone()
         };
-        Entry::of_difference(&pair, &whole, options.target(), command, Gaps::Kept).await
+        FailingProgram::of_difference(&pair, &whole, options.target(), command, Gaps::Kept).await
     }
 }
 
 /// Whether the change is worse than the baseline in this step of a candidate for `regression`.
 fn is_worse_at(
     step: Option<usize>,
-    on_change: &Run,
-    on_baseline: &Run,
+    on_change: &SampleResult,
+    on_baseline: &SampleResult,
     regression: &Regression,
 ) -> bool {
     let worse = on_change.results.worse_than(&on_baseline.results, ANY_TIER);
     let mut first_defects = worse.iter().filter_map(|it| it.defects.first());
-    if first_defects.any(|it| Run::step_of(it) == step) {
+    if first_defects.any(|it| SampleResult::step_of(it) == step) {
         return true;
     }
     // An item program compares responses in finer detail than the case made from it. Both builds may therefore fail the same step of the
@@ -205,7 +208,7 @@ fn is_worse_at(
 }
 
 /// The wrong values that a run of a case returned in this step.
-fn wrong_values(run: &Run, step: Option<usize>) -> Vec<&Got> {
+fn wrong_values(run: &SampleResult, step: Option<usize>) -> Vec<&Got> {
     let Some(Findings(findings)) = run.case_result().and_then(|it| it.failure.as_ref()) else {
         return Vec::new();
     };
@@ -217,7 +220,7 @@ fn wrong_values(run: &Run, step: Option<usize>) -> Vec<&Got> {
 }
 
 /// Converts a regression of a recovery program to the finding that a run without a baseline would report.
-fn finding_of(regression: &Regression) -> Option<Finding> {
+fn finding_of(regression: &Regression) -> Option<FailureGroup> {
     let discrepancy = &regression.discrepancy;
     let program = regression.sample.drawn()?;
     let failure = failure_of(discrepancy, &regression.on_baseline, &regression.on_change)?;
@@ -230,11 +233,11 @@ fn finding_of(regression: &Regression) -> Option<Finding> {
         "expected {}, got {}",
         discrepancy.sides.expected, discrepancy.sides.change
     );
-    Some(Finding {
+    Some(FailureGroup {
         clause: clause.to_owned(),
         whole: Some(program.clone()),
         failure: Some(failure.into()),
-        ..Finding::new(discrepancy.tier, discrepancy.title.clone(), detail)
+        ..FailureGroup::new(discrepancy.tier, discrepancy.title.clone(), detail)
     })
 }
 
@@ -248,8 +251,12 @@ struct Distance {
     has_other_cause: bool,
 }
 
-/// The failure on the change that matches a discrepancy best. The shrinker needs a [`Failure`], and a discrepancy does not keep one.
-fn failure_of(discrepancy: &Discrepancy, on_baseline: &Run, on_change: &Run) -> Option<Failure> {
+/// The failure on the change that matches a discrepancy best. The shrinker needs a [`TrackedFailure`], and a discrepancy does not keep one.
+fn failure_of(
+    discrepancy: &Discrepancy,
+    on_baseline: &SampleResult,
+    on_change: &SampleResult,
+) -> Option<TrackedFailure> {
     let baseline_failures = failures(on_baseline);
     failures(on_change)
         .into_iter()
@@ -257,12 +264,12 @@ fn failure_of(discrepancy: &Discrepancy, on_baseline: &Run, on_change: &Run) -> 
 }
 
 fn distance(
-    failure: &Failure,
+    failure: &TrackedFailure,
     discrepancy: &Discrepancy,
-    baseline_failures: &[Failure],
+    baseline_failures: &[TrackedFailure],
 ) -> Distance {
     let finding = failure.finding();
-    let mut on_baseline = baseline_failures.iter().map(Failure::finding);
+    let mut on_baseline = baseline_failures.iter().map(TrackedFailure::finding);
     // A finding has an `assertion` only if it is about a response field that differs from the reference model's.
     let field_title = finding.assertion.as_ref().map(|it| &it.title);
     Distance {
@@ -276,17 +283,17 @@ fn distance(
 }
 
 /// The failures in the steps of a case, and then the response fields that differ from the reference model's.
-fn failures(run: &Run) -> Vec<Failure> {
+fn failures(run: &SampleResult) -> Vec<TrackedFailure> {
     let Some(result) = run.case_result() else {
         return Vec::new();
     };
     let mut failures = Vec::new();
     if let Some(of_steps) = &result.failure {
-        failures.extend(Failure::all_of(of_steps));
+        failures.extend(TrackedFailure::all_of(of_steps));
     }
     // No step asserts those fields, so they are not in `failure`. They are the further findings that have an `assertion`.
     let mut wrong_fields = result.trail.further_findings.clone();
     wrong_fields.retain(|it| it.assertion.is_some());
-    failures.extend(Failure::all_of(&Findings(wrong_fields)));
+    failures.extend(TrackedFailure::all_of(&Findings(wrong_fields)));
     failures
 }

@@ -13,15 +13,15 @@ use lookback_service::connection::At;
 use lookback_service::setup::TargetSetup;
 
 use super::args::{Focus, MODEL};
-use super::services::Service;
-use super::{Inputs, Session};
-use crate::judge::recovery::Summary;
+use super::services::OpenedService;
+use super::{ExploreCommand, Inputs};
+use crate::judge::recovery::RecoverySummary;
 use crate::report::corpus;
 use crate::run::{Explorer, TargetFactory};
 use crate::search::items::explore_saving;
 use crate::settings::CampaignControl;
 
-impl Session<'_> {
+impl ExploreCommand<'_> {
     /// Checks that the user accepts the cost, explores, and deletes what the run has created. Returns the exit status.
     pub(super) async fn explore_aws(&mut self, inputs: Inputs) -> Result<u8, CommandError> {
         let args = self.args;
@@ -34,7 +34,7 @@ impl Session<'_> {
         confirm_cost(&args.aws, args.budget, &connection.region, estimate).await?;
         let start_cmd = None;
         let service =
-            Service::open(start_cmd, connection, args, inputs.seed, &self.incidents).await?;
+            OpenedService::open(start_cmd, connection, args, inputs.seed, &self.incidents).await?;
         self.explore_and_clean_up(service, inputs).await
     }
 
@@ -60,7 +60,7 @@ impl Session<'_> {
         self.apply_expectations(&mut settings);
         settings.estimate = Some(estimate.clone());
         let explorer = Explorer::new(metered.factory.clone(), settings);
-        let mut summary = Summary::default();
+        let mut summary = RecoverySummary::default();
         explorer.replay(saved_cases, &mut summary).await;
         if args.focus()? != Focus::Items {
             explorer.explore(&mut summary).await;
@@ -75,7 +75,7 @@ impl Session<'_> {
     /// Runs the item programs on the `metered` model, which adds their price to `estimate`.
     async fn estimate_item_programs(
         &self,
-        metered: &Service,
+        metered: &OpenedService,
         seed: u64,
         estimate: &Estimate,
     ) -> Result<(), CommandError> {
@@ -85,7 +85,7 @@ impl Session<'_> {
             endpoint: Some(MODEL.to_owned()),
             ..At::default()
         };
-        let reference = Service::reference(at, &metered.prefix).await?;
+        let reference = OpenedService::reference(at, &metered.prefix).await?;
         let (_, matchers) = corpus::load(&self.corpus_source, args.target.as_deref())?;
         let (pair, mut plan) = self.plan_item_programs(metered, &reference, matchers, seed)?;
         plan.keeps_going = true;
@@ -99,12 +99,12 @@ impl Session<'_> {
 }
 
 /// A reference model that adds the price of each call to `estimate`.
-fn metered_model(estimate: Estimate) -> Service {
+fn metered_model(estimate: Estimate) -> OpenedService {
     let factory: TargetFactory = Arc::new(move || plan::metered_model(&estimate));
     let mut setup = TargetSetup::on_target(factory());
     // Report a real clock, as AWS has, so that the estimate uses the same item programs, which have no waits.
     setup.description.movable_clock = false;
-    Service {
+    OpenedService {
         setup,
         factory,
         name: MODEL.to_owned(),

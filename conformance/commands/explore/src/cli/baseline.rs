@@ -14,7 +14,7 @@ use lookback_command::{
     print_verbatim,
 };
 use lookback_engine::baseline::Logs;
-use lookback_gate::baseline::{Comparison, Entry, Files, Standing};
+use lookback_gate::baseline::{BaselineStanding, Comparison, Entry, Files};
 use lookback_reporting::incidents::Incidents;
 use lookback_reporting::story::{Severity, Story};
 use lookback_service::baseline::{creates_no_table, of_baseline};
@@ -22,31 +22,31 @@ use lookback_service::owned::supervise;
 
 use super::args::Focus;
 use super::monitor::{Monitor, recovery_progress};
-use super::services::Service;
-use super::{Inputs, Session};
+use super::services::OpenedService;
+use super::{ExploreCommand, Inputs};
 use crate::baseline::{Build, Builds, Saved};
 use crate::judge::exploration::Exploration;
-use crate::judge::items::Pair;
+use crate::judge::items::ServicePair;
 use crate::judge::items::results::CampaignResult;
-use crate::judge::recovery::Summary;
-use crate::report::{Report, RunInfo};
-use crate::save::{Progress, origin};
+use crate::judge::recovery::RecoverySummary;
+use crate::report::{ItemReport, ItemRunInfo};
+use crate::save::{ShrinkProgress, origin};
 
 pub(super) struct Services {
-    change: Service,
-    baseline: Service,
+    change: OpenedService,
+    baseline: OpenedService,
     /// What the item programs of both builds are compared with.
-    reference: Service,
+    reference: OpenedService,
 }
 
 /// The results of the search on the change: of saved cases and recovery programs, and of item programs.
 struct Searched {
-    recovery: Summary,
+    recovery: RecoverySummary,
     items: CampaignResult,
     items_took_s: f64,
 }
 
-impl Session<'_> {
+impl ExploreCommand<'_> {
     /// Compares the two builds, and returns the exit status. Afterwards it deletes the run's resources from the services that keep running.
     pub(super) async fn explore_against_baseline(
         &self,
@@ -83,10 +83,11 @@ impl Session<'_> {
         let (command, at) = args.baseline.in_place_of(&args.start_cmd, &args.at)?;
         let baseline = async {
             let service =
-                Service::open(command.as_deref(), at, args, seed, &self.baseline_incidents).await;
+                OpenedService::open(command.as_deref(), at, args, seed, &self.baseline_incidents)
+                    .await;
             service.map_err(of_baseline)
         };
-        let change = Service::open(
+        let change = OpenedService::open(
             args.start_cmd.as_deref(),
             args.at.clone(),
             args,
@@ -117,14 +118,14 @@ impl Session<'_> {
     fn build(
         &self,
         name: &'static str,
-        service: &Service,
-        pair: &Pair,
+        service: &OpenedService,
+        pair: &ServicePair,
         seed: u64,
     ) -> Result<Build, CommandError> {
         let mut settings = self.recovery_settings(seed, service)?;
         // Keep judging after the first wrong data, so that a defect of both builds cannot hide a later one that only the change has.
         settings.gate.judges_whole_programs = true;
-        let pair = Pair {
+        let pair = ServicePair {
             target: service.item_factory(),
             prefix: service.item_prefix(),
             ..pair.clone()
@@ -209,7 +210,7 @@ impl Session<'_> {
     ) -> Result<Vec<Saved>, CommandError> {
         let options = self.args.save_options();
         let origin = origin(seed);
-        let progress = Progress::default();
+        let progress = ShrinkProgress::default();
         let saving = builds.save(&self.corpus_source, &options, &origin, &progress);
         monitor
             .watch(|| format!("shrinking, {}", progress.text()), saving)
@@ -222,9 +223,9 @@ impl Session<'_> {
         builds: &Builds<'_>,
         saved_cases: &[Case],
         monitor: &mut Monitor,
-    ) -> Result<Summary, CommandError> {
+    ) -> Result<RecoverySummary, CommandError> {
         let args = self.args;
-        let mut summary = Summary::default();
+        let mut summary = RecoverySummary::default();
         // Start by marking every way to recover items (*path*) as left out by `--focus`. If recovery programs run, they overwrite that.
         summary.leave_out_paths("--focus");
         // `search_and_confirm` runs this search, and beside it the reruns that tell a regression from chance.
@@ -264,7 +265,7 @@ impl Session<'_> {
             .collect())
     }
 
-    /// The result of the search. Each of its entries has a [`Standing`], which says how the change compares with the baseline in one
+    /// The result of the search. Each of its entries has a [`BaselineStanding`], which says how the change compares with the baseline in one
     /// respect, such as worse or better.
     async fn comparison(
         &self,
@@ -297,7 +298,7 @@ impl Session<'_> {
         let mut comparison = comparison.resting_on(evidence);
         // Standings are ordered worst first, so this selects the entries that prevent a pass.
         for entry in &mut comparison.entries {
-            if entry.standing <= Standing::Undecided {
+            if entry.standing <= BaselineStanding::Undecided {
                 entry.repeat = Some(args.repeat_command(seed));
             }
         }
@@ -312,8 +313,9 @@ impl Session<'_> {
                 "\nsaved: {}",
                 self.story_of_saved(case).text(columns())
             ));
-            let is_its_entry =
-                |entry: &&mut Entry| entry.standing == Standing::Worse && entry.title == case.title;
+            let is_its_entry = |entry: &&mut Entry| {
+                entry.standing == BaselineStanding::Worse && entry.title == case.title
+            };
             if let Some(entry) = comparison.entries.iter_mut().find(is_its_entry) {
                 self.add_saved_to_entry(entry, case);
             }
@@ -371,14 +373,15 @@ impl Session<'_> {
         self.has_report.store(true, Ordering::Relaxed);
         let status = comparison.write("explore", files, self.started.elapsed().as_secs_f64())?;
         if let Some(path) = &args.json {
-            let info = RunInfo {
+            let info = ItemRunInfo {
                 target: &services.change.name,
                 against: &services.reference.name,
                 seed,
                 took_s: searched.items_took_s,
                 command: &args.repeat_command(seed),
             };
-            let mut run = Exploration::new(Report::new(info, searched.items), searched.recovery);
+            let mut run =
+                Exploration::new(ItemReport::new(info, searched.items), searched.recovery);
             run.incidents = incidents;
             run.against_baseline = Some(comparison);
             lookback_command::write(path, &run.json())?;

@@ -8,16 +8,16 @@ use lookback_engine::baseline::try_starts;
 use lookback_reporting::incidents::{Excuse, Incident, Incidents};
 use lookback_reporting::story::Severity;
 
-use super::Session;
+use super::ExploreCommand;
 use super::saved::Failures;
 use crate::judge::exploration::Exploration;
-use crate::judge::items::difference::Kind;
+use crate::judge::items::difference::DifferenceKind;
 use crate::judge::items::results::{CampaignResult, CauseReport};
-use crate::judge::recovery::{Finding, Summary};
-use crate::report::{Report, RunInfo};
-use crate::settings::Gate;
+use crate::judge::recovery::{FailureGroup, RecoverySummary};
+use crate::report::{ItemReport, ItemRunInfo};
+use crate::settings::FailingCauses;
 
-impl Session<'_> {
+impl ExploreCommand<'_> {
     /// The incidents of a run without a baseline. One is excused if the run has a failure that matches it, and that failure is listed as
     /// known.
     pub(super) fn incidents_of(&self, run: &Exploration) -> Incidents {
@@ -43,10 +43,15 @@ impl Session<'_> {
     }
 
     /// Whether the expectations, or the known differences of `--target`, say that the request at a crash gets no response.
-    fn is_listed_for_items(&self, incident: &Incident, run: &Exploration, gate: &Gate) -> bool {
+    fn is_listed_for_items(
+        &self,
+        incident: &Incident,
+        run: &Exploration,
+        gate: &FailingCauses,
+    ) -> bool {
         run.items.causes.iter().any(|report| {
             let cause = &report.cause;
-            cause.kind == Kind::Unanswered
+            cause.kind == DifferenceKind::Unanswered
                 && incident.operation.as_ref() == Some(&cause.operation)
                 && (self.is_known_for_target(report)
                     || gate.expects(&cause.to_string())
@@ -84,7 +89,7 @@ impl Session<'_> {
             return Err(error);
         }
         let args = self.args;
-        let info = RunInfo {
+        let info = ItemRunInfo {
             target: args.target.as_deref().unwrap_or("the service"),
             against: &args.against,
             seed,
@@ -96,7 +101,7 @@ impl Session<'_> {
             lost: Some(error.to_string()),
             ..CampaignResult::default()
         };
-        let mut run = Exploration::new(Report::new(info, items), Summary::default());
+        let mut run = Exploration::new(ItemReport::new(info, items), RecoverySummary::default());
         run.incidents = incidents;
         let location = None;
         let saver = None;
@@ -110,11 +115,11 @@ impl Session<'_> {
 /// could belong to it have to be listed, and there has to be at least one.
 fn is_listed_for_recovery(
     incident: &Incident,
-    summary: &Summary,
-    gate: &Gate,
+    summary: &RecoverySummary,
+    gate: &FailingCauses,
     is_outdated: bool,
 ) -> bool {
-    let is_listed = |finding: &Finding| {
+    let is_listed = |finding: &FailureGroup| {
         finding.causes().all(|it| gate.expects(it)) || (is_outdated && finding.is_new)
     };
     let findings = summary.findings.iter();
@@ -125,7 +130,7 @@ fn is_listed_for_recovery(
 }
 
 /// An outage (a crash or a failed restart) shows as a finding of a crash. Work that never ends shows as any other finding.
-fn could_belong_to(finding: &Finding, incident: &Incident) -> bool {
+fn could_belong_to(finding: &FailureGroup, incident: &Incident) -> bool {
     let is_crash = finding.severity() == Severity::Crash;
     if incident.is_outage() {
         is_crash

@@ -1,7 +1,7 @@
 //! Takes a run of `lookback explore` apart, so that a test can run one of its programs alone on a service of its own.
 //!
 //! The caller is `conformance/tests/defects`, which has thousands of services with one generated defect each. It gets the programs of a
-//! [`Run`] once, from the reference model, and then runs on each service only the few that can show its defect. Programs are drawn,
+//! [`PlannedRun`] once, from the reference model, and then runs on each service only the few that can show its defect. Programs are drawn,
 //! judged and reported as in the command, but nothing is shrunk or saved.
 
 use std::sync::atomic::AtomicBool;
@@ -16,35 +16,35 @@ use lookback_traffic::program::Program;
 
 use super::args::ExploreArgs;
 use super::saved::Failures;
-use super::services::Service;
-use super::{Session, open_gate_files};
+use super::services::OpenedService;
+use super::{ExploreCommand, open_gate_files};
 use crate::draw::Planned;
-use crate::judge::expectations::Expectations;
+use crate::judge::expectations::ExpectedCauses;
 use crate::judge::exploration::Exploration;
-use crate::judge::items::Pair;
+use crate::judge::items::ServicePair;
 use crate::judge::items::results::CampaignResult;
-use crate::judge::recovery::Summary;
-use crate::report::{Report, RunInfo, corpus};
+use crate::judge::recovery::RecoverySummary;
+use crate::report::{ItemReport, ItemRunInfo, corpus};
 use crate::run::{Explorer, TargetFactory};
 use crate::search::items::explore;
-use crate::settings::{CampaignControl, Plan, Settings};
+use crate::settings::{CampaignControl, ItemSettings, Settings};
 
 /// A recovery program that a run has drawn.
 pub struct RecoveryProgram(Planned);
 
 /// A run of the command that has not started.
-pub struct Run {
+pub struct PlannedRun {
     args: ExploreArgs,
     /// The settings of the recovery programs.
     settings: Settings,
     /// The two services whose responses to an item program are compared. Each call of `run_items` replaces the target.
-    pair: Pair,
+    pair: ServicePair,
     /// Draws the item programs.
-    plan: Plan,
+    plan: ItemSettings,
     control: Arc<CampaignControl>,
 }
 
-impl Run {
+impl PlannedRun {
     /// The run that these options ask for. They have to name the endpoint `model`, for which other services will stand in.
     /// `is_persistent` sets `--persistent`. It is a separate parameter because the command line allows that option only for a service
     /// that Lookback starts.
@@ -61,9 +61,9 @@ impl Run {
         // Without the name of a target, no difference counts as known.
         let target_name = None;
         let (known, matchers) = corpus::load(&corpus_source, target_name)?;
-        let expectations = Expectations::default();
+        let expectations = ExpectedCauses::default();
         let matchers = matchers.with_gate(args.gate(&expectations));
-        let session = Session {
+        let session = ExploreCommand {
             args: &args,
             corpus_source,
             known,
@@ -75,7 +75,8 @@ impl Run {
             has_report: AtomicBool::new(false),
             started: tokio::time::Instant::now().into_std(),
         };
-        let target = Service::open(None, args.at.clone(), &args, seed, &session.incidents).await?;
+        let target =
+            OpenedService::open(None, args.at.clone(), &args, seed, &session.incidents).await?;
         let reference = session.connect_reference(&target).await?;
         let (pair, plan) = session.plan_item_programs(&target, &reference, matchers, seed)?;
         let settings = session.recovery_settings(seed, &target)?;
@@ -96,7 +97,7 @@ impl Run {
         let mut explorer = Explorer::new(self.pair.reference.clone(), self.settings.clone());
         // With this list present, the explorer records each program that it starts.
         explorer.started_programs = Some(Mutex::default());
-        explorer.explore(&mut Summary::default()).await;
+        explorer.explore(&mut RecoverySummary::default()).await;
         let started = explorer.started_programs.unwrap_or_default().into_inner();
         let started = started.unwrap_or_else(PoisonError::into_inner);
         started.into_iter().map(RecoveryProgram).collect()
@@ -151,7 +152,7 @@ impl Run {
 
     /// Runs one item program on `target` and on the reference, and returns the differences as the result of a whole run.
     pub async fn run_items(&self, program: &Program, target: TargetFactory) -> Exploration {
-        let pair = Pair {
+        let pair = ServicePair {
             target,
             ..self.pair.clone()
         };
@@ -159,7 +160,7 @@ impl Run {
         let number = 0;
         let mut result = CampaignResult::default();
         result.add(&pair, number, pair.run(program, &number.to_string()).await);
-        self.exploration(result, Summary::default())
+        self.exploration(result, RecoverySummary::default())
     }
 
     /// The stories that the command prints about the failures of a run; `None` unless the run fails.
@@ -173,15 +174,15 @@ impl Run {
     }
 
     /// Combines the results of item programs and of recovery programs into that of a whole run. The caller leaves one of them empty.
-    fn exploration(&self, items: CampaignResult, recovery: Summary) -> Exploration {
+    fn exploration(&self, items: CampaignResult, recovery: RecoverySummary) -> Exploration {
         let seed = self.plan.seed;
-        let info = RunInfo {
+        let info = ItemRunInfo {
             target: "service",
             against: &self.args.against,
             seed,
             took_s: 0.0,
             command: &self.args.repeat_command(seed),
         };
-        Exploration::new(Report::new(info, items), recovery)
+        Exploration::new(ItemReport::new(info, items), recovery)
     }
 }

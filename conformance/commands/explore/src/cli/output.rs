@@ -1,7 +1,7 @@
 //! Prints the report of a run without a baseline, and writes the files that its options name.
 //!
-//! The report has two parts. [`Session::report`] says what has run, and comes before shrinking, which may take minutes.
-//! [`Session::conclude`] comes afterwards, with the failures and the verdict.
+//! The report has two parts. [`ExploreCommand::report`] says what has run, and comes before shrinking, which may take minutes.
+//! [`ExploreCommand::conclude`] comes afterwards, with the failures and the verdict.
 //!
 //! `Session::gate_files` collects what CI needs: the JUnit report, the updated file of `--expectations`, and the last lines of the output.
 //! It writes the files only when the command ends. It is not the filter of `Expectations::gate`, which says which differences fail the run.
@@ -14,12 +14,12 @@ use lookback_gate::release::update_line;
 use lookback_service::aws::{Location, MODEL_IS_SUSPECT};
 
 use super::saved::Failures;
-use super::{Session, page};
+use super::{ExploreCommand, page};
 use crate::judge::exploration::Exploration;
 use crate::report::corpus;
 use crate::save::{Saver, clauses};
 
-impl Session<'_> {
+impl ExploreCommand<'_> {
     /// Prints what has run, and writes the files. With `--update-expectations`, this also reclassifies the differences in `run`, which are
     /// then expected. `location` is set on AWS.
     pub(super) fn report(

@@ -16,33 +16,33 @@ use lookback_service::owned::supervise;
 use super::args::Focus;
 use super::monitor::{Monitor, recovery_progress};
 use super::saved::Failures;
-use super::services::Service;
-use super::{Inputs, Session};
+use super::services::OpenedService;
+use super::{ExploreCommand, Inputs};
 use crate::judge::exploration::Exploration;
-use crate::judge::items::Pair;
+use crate::judge::items::ServicePair;
 use crate::judge::items::results::CampaignResult;
-use crate::judge::recovery::Summary;
+use crate::judge::recovery::RecoverySummary;
 use crate::judge::sdk::SdkCheck;
-use crate::report::{Report, RunInfo};
+use crate::report::{ItemReport, ItemRunInfo};
 use crate::run::Explorer;
 use crate::save::{self, Drafts, Saver};
 use crate::search::items::explore_saving;
-use crate::settings::{CampaignControl, Plan, Settings};
+use crate::settings::{CampaignControl, ItemSettings, Settings};
 
 /// What has run the programs of the search, and runs them again while they are shrunk.
 struct Runners {
     explorer: Explorer,
-    pair: Pair,
-    plan: Plan,
+    pair: ServicePair,
+    plan: ItemSettings,
     control: Arc<CampaignControl>,
     monitor: Monitor,
 }
 
-impl Session<'_> {
+impl ExploreCommand<'_> {
     /// Explores, and then deletes what is left in the services that outlive the run. Returns the exit status.
     pub(super) async fn explore_and_clean_up(
         &mut self,
-        target: Service,
+        target: OpenedService,
         inputs: Inputs,
     ) -> Result<u8, CommandError> {
         // The first Ctrl-C reaches the search, which stops in good order. The supervisor acts on the second, and ends everything.
@@ -73,8 +73,8 @@ impl Session<'_> {
     /// Runs the phases in turn: recovery programs, item programs, the first part of the report, shrinking, and the rest of the report.
     async fn explore_service(
         &mut self,
-        target: &Service,
-        reference: &Service,
+        target: &OpenedService,
+        reference: &OpenedService,
         inputs: Inputs,
         signals: Signals,
     ) -> Result<u8, CommandError> {
@@ -111,14 +111,14 @@ impl Session<'_> {
                 .watch_count("item steps", &control.steps, total, items)
                 .await;
         }
-        let run_info = RunInfo {
+        let run_info = ItemRunInfo {
             target: args.target.as_deref().unwrap_or(&target.name),
             against: &reference.name,
             seed,
             took_s: started.elapsed().as_secs_f64(),
             command: &args.repeat_command(seed),
         };
-        let mut run = Exploration::new(Report::new(run_info, item_results), summary);
+        let mut run = Exploration::new(ItemReport::new(run_info, item_results), summary);
         let location = target.owned.as_ref().and_then(|it| it.location.as_ref());
         target.setup.look_for_crashes().await;
         run.incidents = self.incidents_of(&run);
@@ -139,8 +139,8 @@ impl Session<'_> {
     async fn shrink_and_conclude(
         &mut self,
         run: &Exploration,
-        target: &Service,
-        save_options: &save::Options,
+        target: &OpenedService,
+        save_options: &save::SaveOptions,
         mut runners: Runners,
     ) -> Result<u8, CommandError> {
         let Runners {
@@ -199,7 +199,7 @@ impl Session<'_> {
     }
 
     /// The options for saving. With `--regressions`, each finding is saved at once as a *draft*, a case that is not shrunk yet.
-    fn options_with_drafts(&self, seed: u64) -> save::Options {
+    fn options_with_drafts(&self, seed: u64) -> save::SaveOptions {
         let mut options = self.args.save_options();
         if let Some(folder) = &self.args.regressions {
             let drafts = Drafts::new(
@@ -215,7 +215,7 @@ impl Session<'_> {
     /// The explorer of the recovery programs. With `--sdk`, it sends their requests through `sdk`.
     fn explorer(
         &self,
-        target: &Service,
+        target: &OpenedService,
         sdk: &SdkCheck,
         settings: Settings,
     ) -> Result<Explorer, CommandError> {
@@ -238,8 +238,8 @@ impl Session<'_> {
         saved_cases: &[Case],
         drafts: Option<&Drafts>,
         sdk: &SdkCheck,
-    ) -> Result<Summary, CommandError> {
-        let mut summary = Summary::default();
+    ) -> Result<RecoverySummary, CommandError> {
+        let mut summary = RecoverySummary::default();
         // The report says why a way to recover items (a *path*) was not tested. Give `--focus` as the reason for all of them now. If the
         // recovery programs do run, they overwrite that.
         summary.leave_out_paths("--focus");
@@ -267,7 +267,7 @@ impl Session<'_> {
 }
 
 /// Whether the run goes on to its next kind of program.
-fn may_continue(explorer: &Explorer, summary: &Summary) -> bool {
+fn may_continue(explorer: &Explorer, summary: &RecoverySummary) -> bool {
     // `lost` is the reason why the run has ended early, such as an unreachable service.
     if summary.lost.is_some() || explorer.time_limit().has_given_up() {
         return false;
@@ -276,7 +276,7 @@ fn may_continue(explorer: &Explorer, summary: &Summary) -> bool {
 }
 
 /// Returns an error message if the clock of any process of the service no longer advances as told. No result can be trusted then.
-async fn clock_error(target: &Service, explorer: &Explorer) -> Option<String> {
+async fn clock_error(target: &OpenedService, explorer: &Explorer) -> Option<String> {
     let of_first_process = match target.instance() {
         Some(instance) => instance.prove_clock_again().await.err(),
         None => None,

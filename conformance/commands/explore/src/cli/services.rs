@@ -20,7 +20,7 @@ use crate::run::{Explorer, TargetFactory};
 use crate::settings;
 
 /// One side of the comparison: the service under test, or the one it is compared with.
-pub struct Service {
+pub struct OpenedService {
     /// The connection, or the started process, with what the service can do.
     pub setup: TargetSetup,
     /// Creates the [`Target`] through which one program sends its requests. If `owned` is set, that target refuses to change what the
@@ -47,7 +47,7 @@ struct Connection<'a> {
     incidents: &'a IncidentLog,
 }
 
-impl Service {
+impl OpenedService {
     /// Opens a service under test: the one that `command` starts, or else the one at the endpoint in `at`. With `--persistent`, this also
     /// restarts it once. Its crashes are recorded in `incidents`.
     pub async fn open(

@@ -11,37 +11,37 @@ use lookback_launch::started::Monotonic;
 use lookback_service::connection::At;
 use lookback_traffic::program::Programs;
 
-use super::Session;
-use super::services::Service;
-use crate::judge::items::Pair;
+use super::ExploreCommand;
+use super::services::OpenedService;
+use crate::judge::items::ServicePair;
 use crate::judge::items::known::Matchers;
 use crate::judge::items::message::EquivalentMessages;
 use crate::run::Explorer;
-use crate::settings::{CampaignControl, Plan, Settings};
+use crate::settings::{CampaignControl, ItemSettings, Settings};
 
 /// The default number of concurrent item programs. Programs that share a movable clock run one at a time instead.
 const ITEM_JOBS: usize = 8;
 
-impl Session<'_> {
+impl ExploreCommand<'_> {
     /// Connects to the reference service, which `--against` names. It shares the target's other connection options, such as its keys.
     pub(super) async fn connect_reference(
         &self,
-        target: &Service,
-    ) -> Result<Service, CommandError> {
+        target: &OpenedService,
+    ) -> Result<OpenedService, CommandError> {
         let address = At {
             endpoint: Some(self.args.against.clone()),
             clock_url: None,
             s3_endpoint: None,
             ..self.args.at.clone()
         };
-        Service::reference(address, &target.prefix).await
+        OpenedService::reference(address, &target.prefix).await
     }
 
     /// The settings of the recovery programs that run on `target`.
     pub(super) fn recovery_settings(
         &self,
         seed: u64,
-        target: &Service,
+        target: &OpenedService,
     ) -> Result<Settings, CommandError> {
         let mut settings = self.args.base_recovery_settings(
             seed,
@@ -91,7 +91,7 @@ impl Session<'_> {
     pub(super) fn item_control(
         &self,
         settings: &Settings,
-        target: &Service,
+        target: &OpenedService,
     ) -> Arc<CampaignControl> {
         let budget = self.args.time_budget();
         // True if Lookback has started the service and advances its wall clock, but not the monotonic clock that its timers use.
@@ -112,18 +112,18 @@ impl Session<'_> {
     /// The two services to compare and the plan for the item programs. `matchers` recognise the differences that are already known.
     pub(super) fn plan_item_programs(
         &self,
-        target: &Service,
-        reference: &Service,
+        target: &OpenedService,
+        reference: &OpenedService,
         matchers: Matchers,
         seed: u64,
-    ) -> Result<(Pair, Plan), CommandError> {
+    ) -> Result<(ServicePair, ItemSettings), CommandError> {
         // Each program gets an in-process model of its own. Any other service has one clock for all programs.
         let shares_movable_clock = [target, reference]
             .iter()
             .any(|it| it.has_movable_clock() && !it.is_in_process());
         // An in-process model is dropped with its program, so its tables need not be deleted.
         let are_both_in_process = target.is_in_process() && reference.is_in_process();
-        let pair = Pair {
+        let pair = ServicePair {
             target: target.item_factory(),
             reference: reference.factory.clone(),
             permitted: Arc::new(EquivalentMessages::load(&self.corpus_source)?),
@@ -137,7 +137,7 @@ impl Session<'_> {
         } else {
             self.args.jobs.map_or(ITEM_JOBS, usize::from)
         };
-        let plan = Plan {
+        let plan = ItemSettings {
             seed,
             steps: self.args.item_steps(),
             jobs,

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_machine::{Goal, Plan};
+use lookback_machine::{Goal, ProgramPlan};
 
 use super::{NO_STEPS, Planned};
 
@@ -19,7 +19,7 @@ pub(super) struct Goals {
 
 impl Goals {
     /// Generates the program that `plan` describes, and marks the goals of its group that it aims at as taken.
-    pub fn draw(&mut self, mut plan: Plan) -> Planned {
+    pub fn draw(&mut self, mut plan: ProgramPlan) -> Planned {
         plan.prefer_others(&self.taken);
         let group = plan.group();
         // Each group with an injected fault begins with a short program that always runs. So that program counts neither towards `--steps`

@@ -1,7 +1,7 @@
 //! Holds programs until they can start. The [schedule](super::schedule) adds and takes them.
 //!
 //! There are two kinds. A *probe* is a short program that tests whether the service offers one [`Feature`]. A *random program* is
-//! generated from a [`Plan`], and may use only the features that the probes have found. Some features are *paths*: ways to recover items,
+//! generated from a [`ProgramPlan`], and may use only the features that the probes have found. Some features are *paths*: ways to recover items,
 //! such as exports. A run has to judge each path that the service offers. A path is *open* unless a probe has shown that it can be skipped.
 //!
 //! On a movable clock, a random program waits only for the probes of its own features, so one slow probe does not block all programs. On
@@ -12,7 +12,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_machine::{Feature, Plan};
+use lookback_machine::{Feature, ProgramPlan};
 
 use super::goals::Goals;
 use super::{NO_STEPS, Numbered, Planned};
@@ -43,7 +43,7 @@ pub(crate) struct Queue {
     /// The probes that have not started, by their numbers.
     probes: BTreeMap<u64, Feature>,
     /// The random programs that have not started, by their numbers.
-    plans: BTreeMap<u64, Plan>,
+    plans: BTreeMap<u64, ProgramPlan>,
     /// The features whose support is known: from their probes, or because a feature that they need is missing.
     support: BTreeMap<Feature, Support>,
     /// See [`Settings::avoided`].
@@ -183,9 +183,9 @@ impl Queue {
     }
 
     /// The plan of the random program with this number.
-    pub(super) fn plan(&self, settings: &Settings, number: u64) -> Plan {
+    pub(super) fn plan(&self, settings: &Settings, number: u64) -> ProgramPlan {
         let turn = number - first_random_number();
-        let plan = Plan::of_turn(
+        let plan = ProgramPlan::of_turn(
             settings.seed,
             turn,
             settings.has_small_data,
@@ -197,7 +197,7 @@ impl Queue {
         }
     }
 
-    pub(super) fn add(&mut self, number: u64, plan: Plan) {
+    pub(super) fn add(&mut self, number: u64, plan: ProgramPlan) {
         self.plans.insert(number, plan);
     }
 
@@ -219,7 +219,7 @@ impl Queue {
     /// Takes a program that can start. Each kind of fault has a short first program (`Plan::is_first`). That uses no optional feature, so
     /// it precedes even the probes.
     pub(super) fn next_ready(&mut self) -> Option<Numbered> {
-        if let Some(first_of_fault) = self.next_random(Plan::is_first) {
+        if let Some(first_of_fault) = self.next_random(ProgramPlan::is_first) {
             return Some(first_of_fault);
         }
         let probe = match self.clock {
@@ -289,7 +289,7 @@ impl Queue {
     }
 
     /// Takes the first random program that is wanted and can start, and generates its steps with only the features that it may use.
-    fn next_random(&mut self, is_wanted: fn(&Plan) -> bool) -> Option<Numbered> {
+    fn next_random(&mut self, is_wanted: fn(&ProgramPlan) -> bool) -> Option<Numbered> {
         if !self.has_recovery() {
             return None;
         }
@@ -317,7 +317,7 @@ impl Queue {
     }
 
     /// The number of the first random program that is wanted and can start.
-    fn first_ready_plan(&self, is_wanted: fn(&Plan) -> bool) -> Option<u64> {
+    fn first_ready_plan(&self, is_wanted: fn(&ProgramPlan) -> bool) -> Option<u64> {
         // The programs that aim at one group of goals are drawn in order, because each prefers the goals that the earlier ones have left.
         let mut earlier_groups = BTreeSet::new();
         for (number, plan) in &self.plans {
@@ -335,11 +335,11 @@ impl Queue {
         None
     }
 
-    fn are_features_settled(&self, plan: &Plan) -> bool {
+    fn are_features_settled(&self, plan: &ProgramPlan) -> bool {
         plan.features.iter().all(|it| self.is_settled(*it))
     }
 
-    fn would_exceed_expiring_max(&self, plan: &Plan) -> bool {
+    fn would_exceed_expiring_max(&self, plan: &ProgramPlan) -> bool {
         plan.features.contains(&Feature::TimeToLive) && self.expiring.len() >= EXPIRING_MAX
     }
 }

@@ -1,5 +1,5 @@
 //! Reads, applies and updates the file of `--expectations`. It lists the *causes* (classes of differences from the model) that a service
-//! is known to have, so that only other causes fail a run. `cli` reads the file before the search, and gets from it the [`Gate`], the
+//! is known to have, so that only other causes fail a run. `cli` reads the file before the search, and gets from it the [`FailingCauses`], the
 //! filter that decides which differences fail.
 //!
 //! The file does not change how a run works. It supplies the inputs from which the programs are drawn, which are the seed and the avoided
@@ -15,8 +15,8 @@ use lookback_gate::release;
 use serde::{Deserialize, Serialize};
 
 use super::exploration::Exploration;
-use super::recovery::Summary;
-use crate::settings::{Gate, Support};
+use super::recovery::RecoverySummary;
+use crate::settings::{FailingCauses, Support};
 
 /// The format version that is written, and the newest that can be read.
 const VERSION: u32 = 2;
@@ -24,7 +24,7 @@ const VERSION: u32 = 2;
 /// The file of expected causes. Each cause is exact text, never a pattern.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Expectations {
+pub struct ExpectedCauses {
     #[serde(default)]
     version: u32,
     /// The release of Lookback that has written the file. Version 1 does not say.
@@ -59,7 +59,7 @@ pub struct Expectations {
     probes: Option<bool>,
 }
 
-impl Expectations {
+impl ExpectedCauses {
     /// Reads the file.
     ///
     /// # Errors
@@ -102,8 +102,8 @@ impl Expectations {
     }
 
     /// A filter that fails the run on any unexpected difference of severity `tier` or higher.
-    pub fn gate(&self, tier: Tier) -> Gate {
-        Gate {
+    pub fn gate(&self, tier: Tier) -> FailingCauses {
+        FailingCauses {
             tier,
             expected: self.causes(),
             intermittent: self.intermittent.clone(),
@@ -113,7 +113,7 @@ impl Expectations {
                 self.passed_steps.clone()
             },
             missing_features: self.missing_features(),
-            ..Gate::default()
+            ..FailingCauses::default()
         }
     }
 
@@ -161,7 +161,7 @@ impl Expectations {
 
     /// Updates what is known of the recovery programs. A run without programs, such as one that has only replayed saved cases, adds to
     /// the causes instead of replacing them.
-    fn update_recovery(&mut self, summary: &Summary) {
+    fn update_recovery(&mut self, summary: &RecoverySummary) {
         if summary.programs > 0 {
             self.recovery.clear();
             self.passed_steps.clear();

@@ -24,8 +24,8 @@ use lookback_reporting::incidents::Incidents;
 use serde::{Deserialize, Serialize};
 
 use super::items::known::Matchers;
-use super::items::results::{Report, VERSION};
-use super::recovery::Summary;
+use super::items::results::{ItemReport, VERSION};
+use super::recovery::RecoverySummary;
 
 /// The exit status of a run that has passed.
 const PASSED: u8 = 0;
@@ -37,13 +37,13 @@ pub struct Exploration {
     /// The results of the programs of item operations, and the run's metadata. In JSON they are the top-level members, whose
     /// counts therefore exclude recovery programs.
     #[serde(flatten)]
-    pub items: Report,
+    pub items: ItemReport,
     /// The release of Lookback that has made the run. Older reports do not say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) release: Option<String>,
     /// The results of the backup and restore programs, and of the saved regression cases.
     #[serde(default)]
-    pub recovery: Summary,
+    pub recovery: RecoverySummary,
     /// The crashes of the service, its work that has never ended, and what the run has left out.
     #[serde(default, skip_serializing_if = "Incidents::is_empty")]
     pub incidents: Incidents,
@@ -57,7 +57,7 @@ pub struct Exploration {
 
 impl Exploration {
     /// Combines the results of the item programs and of the recovery programs.
-    pub fn new(mut items: Report, mut recovery: Summary) -> Self {
+    pub fn new(mut items: ItemReport, mut recovery: RecoverySummary) -> Self {
         recovery.note_new_causes(&items);
         items.interrupted |= recovery.interrupted;
         Self {
@@ -181,7 +181,7 @@ impl Exploration {
 }
 
 /// Whether a run has judged each path, each fault and the item programs, and if not, why.
-pub(crate) fn coverage(recovery: &Summary, item_program_count: u64) -> Evidence {
+pub(crate) fn coverage(recovery: &RecoverySummary, item_program_count: u64) -> Evidence {
     let mut evidence = Evidence::default();
     for (path, coverage) in &recovery.coverage {
         evidence.add(path.subject().name, coverage.clone());

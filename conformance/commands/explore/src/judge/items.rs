@@ -1,7 +1,7 @@
 //! Compares each response to an item program with that of a reference service.
 //!
 //! An *item program* is a random sequence of reads, writes and table operations. The search and the shrinker run one with
-//! [`Pair::run`].
+//! [`ServicePair::run`].
 
 mod allowed;
 pub mod coverage;
@@ -31,14 +31,14 @@ use serde_json::json;
 
 use crate::run::TargetFactory;
 use crate::run::side::{Side, WAIT_MAX};
-use execute::{Difference, ProgramResult, execute};
+use execute::{DifferingStep, ProgramResult, execute};
 use known::Matchers;
 use lag::Lockstep;
 use message::EquivalentMessages;
 
 /// The service under test, the reference service, and the settings for comparing them.
 #[derive(Clone)]
-pub struct Pair {
+pub struct ServicePair {
     /// The service under test.
     pub target: TargetFactory,
     /// The reference service, usually the model.
@@ -54,7 +54,7 @@ pub struct Pair {
     pub tears_down: bool,
 }
 
-impl Pair {
+impl ServicePair {
     /// Runs one program. `name` makes its table names unique.
     pub async fn run(&self, program: &Program, name: &str) -> ProgramResult {
         self.run_within(program, name, WAIT_MAX).await
@@ -125,7 +125,7 @@ impl Pair {
     }
 
     /// The position of the entry that matches `difference` in the list of known differences; `None` if the difference is new.
-    pub fn known(&self, difference: &Difference) -> Option<usize> {
+    pub fn known(&self, difference: &DifferingStep) -> Option<usize> {
         self.matchers.find(&difference.cause, &difference.request)
     }
 }

@@ -13,9 +13,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use lookback_cases::finding::Tier;
 
-use super::recovery::{Finding, Summary};
+use super::recovery::{FailureGroup, RecoverySummary};
 use crate::run::{TargetFactory, lock};
-use crate::settings::Gate;
+use crate::settings::FailingCauses;
 
 /// Collects the responses that the SDK cannot parse: for each operation, the first error. Clones share one collection.
 #[derive(Clone, Debug, Default)]
@@ -40,10 +40,13 @@ impl SdkCheck {
     }
 
     /// Adds a finding for each operation with a response that the SDK could not parse.
-    pub fn report(&self, summary: &mut Summary, gate: &Gate) {
+    pub fn report(&self, summary: &mut RecoverySummary, gate: &FailingCauses) {
         for (operation, error) in self.errors().iter() {
             let cause = format!("aws-sdk-dynamodb cannot parse an answer to {operation}");
-            summary.add(Finding::new(Tier::Behaviour, cause, error.clone()), gate);
+            summary.add(
+                FailureGroup::new(Tier::Behaviour, cause, error.clone()),
+                gate,
+            );
         }
     }
 }

@@ -6,7 +6,7 @@
 //! request of the same program.
 //!
 //! Each target may also have a file of known differences ([`KnownCauses`]). Its entries, the *classifications*, give a difference a
-//! [`Class`], which says whether documentation, a recorded AWS response or neither shows that the model is right.
+//! [`EvidenceClass`], which says whether documentation, a recorded AWS response or neither shows that the model is right.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,10 +14,10 @@ use std::fmt::Write as _;
 
 use lookback_command::counted;
 
-use super::{Report, truncate};
-use crate::judge::items::difference::Cause;
-use crate::judge::items::known::{Class, KnownCauses, Matchers};
-use crate::judge::items::results::Example;
+use super::{ItemReport, truncate};
+use crate::judge::items::difference::ItemCause;
+use crate::judge::items::known::{EvidenceClass, KnownCauses, Matchers};
+use crate::judge::items::results::DifferingExample;
 
 /// How many targets must agree. If fewer targets than this are compared, all of them must agree.
 pub(crate) const SIDES: usize = 3;
@@ -26,12 +26,12 @@ pub(crate) const SIDES: usize = 3;
 #[derive(Clone, Debug, PartialEq)]
 pub struct Agreement {
     /// How the targets' common response differs from the model's.
-    pub cause: Cause,
+    pub cause: ItemCause,
     /// For each agreeing target, by name, the classes that its file of known differences gives to these requests, without duplicates.
     /// `None` stands for a request that no entry of the file matches.
-    pub sides: BTreeMap<String, Vec<Option<Class>>>,
+    pub sides: BTreeMap<String, Vec<Option<EvidenceClass>>>,
     /// The requests on which the targets agree, in program order.
-    pub requests: Vec<Example>,
+    pub requests: Vec<DifferingExample>,
 }
 
 impl Agreement {
@@ -42,17 +42,17 @@ impl Agreement {
         classes.any(|class| {
             matches!(
                 class,
-                Some(Class::RecordSaysModel | Class::DocumentSaysModel)
+                Some(EvidenceClass::RecordSaysModel | EvidenceClass::DocumentSaysModel)
             )
         })
     }
 }
 
 /// The targets that gave one response to a request, by name, with their classifications of it.
-type Respondents = BTreeMap<String, Option<Class>>;
+type Respondents = BTreeMap<String, Option<EvidenceClass>>;
 
 /// The requests that showed one cause, each with the targets on which it did.
-type Requests = BTreeMap<Example, Respondents>;
+type Requests = BTreeMap<DifferingExample, Respondents>;
 
 /// The responses on which at least `targets_min` targets agree: the [undecided](Agreement::is_decided) ones first, and within each half the
 /// most frequent first. The differences in each report are first classified anew by its target's entry in `known`. If a target has no
@@ -61,7 +61,7 @@ type Requests = BTreeMap<Example, Respondents>;
 /// # Errors
 /// The reports have different seeds, or `known` contains an invalid regular expression.
 pub(crate) fn agreements(
-    reports: Vec<Report>,
+    reports: Vec<ItemReport>,
     known: &[KnownCauses],
     targets_min: usize,
 ) -> Result<Vec<Agreement>, String> {
@@ -72,7 +72,7 @@ pub(crate) fn agreements(
         ));
     }
     let no_causes = KnownCauses::default();
-    let mut requests_by_cause: BTreeMap<Cause, Requests> = BTreeMap::new();
+    let mut requests_by_cause: BTreeMap<ItemCause, Requests> = BTreeMap::new();
     for mut report in reports {
         let target_causes = known.iter().find(|known| known.target == report.target);
         let target_causes = target_causes.unwrap_or(&no_causes);
@@ -92,8 +92,8 @@ pub(crate) fn agreements(
 
 /// Adds the target of `report` to each request on which it differed from the model. The report was classified with `known`.
 fn add_report(
-    requests_by_cause: &mut BTreeMap<Cause, Requests>,
-    report: Report,
+    requests_by_cause: &mut BTreeMap<ItemCause, Requests>,
+    report: ItemReport,
     known: &KnownCauses,
 ) {
     for cause_report in report.causes {
@@ -111,7 +111,7 @@ fn add_report(
 }
 
 /// Keeps the requests on which at least `targets_min` targets showed `cause`.
-fn agreement_for_cause(cause: Cause, requests: Requests, targets_min: usize) -> Agreement {
+fn agreement_for_cause(cause: ItemCause, requests: Requests, targets_min: usize) -> Agreement {
     let mut agreement = Agreement {
         cause,
         sides: BTreeMap::new(),
@@ -178,7 +178,7 @@ fn describe_targets(agreement: &Agreement) -> String {
     for (name, classes) in &agreement.sides {
         let labels: Vec<&str> = classes
             .iter()
-            .map(|it| it.map_or("not classified", Class::words))
+            .map(|it| it.map_or("not classified", EvidenceClass::words))
             .collect();
         targets.push(format!("{name} ({})", labels.join("; ")));
     }
@@ -188,8 +188,8 @@ fn describe_targets(agreement: &Agreement) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::items::coverage::Coverage;
-    use crate::judge::items::difference::Kind;
+    use crate::judge::items::coverage::CallCoverage;
+    use crate::judge::items::difference::DifferenceKind;
     use crate::judge::items::known::Classification;
     use crate::report::CauseReport;
 
@@ -197,11 +197,11 @@ mod tests {
     const ANY_TARGET: usize = 1;
 
     /// A report with a differing error message for each `(message, count)`, which occurs in programs 1 to `count`.
-    fn report(target: &str, answers: &[(&str, u64)]) -> Report {
+    fn report(target: &str, answers: &[(&str, u64)]) -> ItemReport {
         let cause_report = |(found, count): &(&str, u64)| CauseReport {
-            cause: Cause {
+            cause: ItemCause {
                 operation: "Query".to_owned(),
-                kind: Kind::Message,
+                kind: DifferenceKind::Message,
                 at: String::new(),
                 expected: "ValidationException: one".to_owned(),
                 found: format!("ValidationException: {found}"),
@@ -211,13 +211,13 @@ mod tests {
             expected: String::new(),
             found: String::new(),
             examples: (1..=*count)
-                .map(|program| Example {
+                .map(|program| DifferingExample {
                     program,
                     request: r#"{"TableName":"t"}"#.to_owned(),
                 })
                 .collect(),
         };
-        Report {
+        ItemReport {
             version: 1,
             target: target.to_owned(),
             against: "model".to_owned(),
@@ -231,7 +231,7 @@ mod tests {
             missing: Vec::new(),
             differences: 1,
             causes: answers.iter().map(cause_report).collect(),
-            coverage: Coverage::default(),
+            coverage: CallCoverage::default(),
             gaps: Vec::new(),
             lost: None,
             interrupted: false,
@@ -240,7 +240,7 @@ mod tests {
     }
 
     /// All three targets answer "two" in program 1, and "three" in programs 1 and 2. No other message is shared.
-    fn three_reports() -> Vec<Report> {
+    fn three_reports() -> Vec<ItemReport> {
         vec![
             report("a", &[("two", 3), ("three", 40), ("alone", 9)]),
             report("b", &[("two", 1), ("three", 2)]),
@@ -254,7 +254,7 @@ mod tests {
             target: "b".to_owned(),
             causes: vec![Classification {
                 about: "a text".to_owned(),
-                class: Class::RecordSaysModel,
+                class: EvidenceClass::RecordSaysModel,
                 cite: vec!["7.1".to_owned()],
                 operation: None,
                 kinds: Vec::new(),

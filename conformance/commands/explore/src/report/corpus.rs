@@ -12,7 +12,7 @@ use lookback_cases::corpus::Source;
 use lookback_command::CommandError;
 use lookback_command::replace_section;
 
-use super::{Report, agreement, table};
+use super::{ItemReport, agreement, table};
 use crate::judge::items::known::{KnownCauses, Matchers, Measurement};
 
 /// The known differences of a target, and their compiled patterns. Both are empty if there is no target, or it has no file.
@@ -49,7 +49,7 @@ pub fn load(
 pub fn update(
     source: &Source,
     known: &mut KnownCauses,
-    report: &Report,
+    report: &ItemReport,
     versions: &[String],
 ) -> Result<(), CommandError> {
     let Source::Folder(root) = source else {
@@ -96,7 +96,7 @@ pub(crate) fn write_section(path: &Path, section: &str) -> Result<(), CommandErr
 /// The reports are of fewer than two targets or have different seeds, or the known differences cannot be loaded.
 pub(crate) fn describe_agreements(
     source: &Source,
-    reports: Vec<Report>,
+    reports: Vec<ItemReport>,
 ) -> Result<String, CommandError> {
     let targets: BTreeSet<&str> = reports.iter().map(|report| &*report.target).collect();
     let target_count = targets.len();

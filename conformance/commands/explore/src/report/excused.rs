@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use lookback_command::counted;
 use serde::Serialize;
 
-use super::Report;
-use crate::judge::items::difference::Cause;
+use super::ItemReport;
+use crate::judge::items::difference::ItemCause;
 
 /// The most subjects that the text names for one doubt. The JSON has all.
 const SUBJECTS_MAX: usize = 2;
@@ -46,7 +46,7 @@ impl Excused {
     }
 }
 
-impl Report {
+impl ItemReport {
     /// The excused differences by their doubts, the most frequent first.
     pub(crate) fn excused(&self) -> Vec<Excused> {
         let mut by_reason = BTreeMap::new();
@@ -89,7 +89,7 @@ impl Report {
 
 /// The innermost field in which the responses differ, or else the operation. `cause.at` is a path into the response, and the names of
 /// DynamoDB's fields are those of its segments that begin with a capital.
-fn subject_of(cause: &Cause) -> &str {
+fn subject_of(cause: &ItemCause) -> &str {
     let mut names = cause.at.rsplit('/');
     let name = names.find(|it| it.starts_with(char::is_uppercase));
     name.unwrap_or(&cause.operation)

@@ -8,10 +8,10 @@ use lookback_gate::outcome::{FAILED, NOT_JUDGED};
 use lookback_reporting::junit::Status;
 use serde::Serialize;
 
-use super::{Report, truncate};
+use super::{ItemReport, truncate};
 use crate::judge::exploration::Exploration;
 use crate::judge::items::known::KnownCauses;
-use crate::judge::recovery::Summary;
+use crate::judge::recovery::RecoverySummary;
 
 impl Exploration {
     /// Adds each cause, and each reason why something was not compared, to `gate`, which collects the entries of the JUnit report.
@@ -165,10 +165,10 @@ impl Exploration {
     }
 }
 
-impl Report {
+impl ItemReport {
     /// Wraps these results of item programs as a whole run that had no recovery programs.
     fn as_exploration(&self) -> Exploration {
-        Exploration::new(self.clone(), Summary::default())
+        Exploration::new(self.clone(), RecoverySummary::default())
     }
 
     /// The exit status of a run of item programs alone; see [`Exploration::exit_status`].

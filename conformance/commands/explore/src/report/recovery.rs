@@ -1,5 +1,5 @@
 //! Formats the part of the text report about recovery programs and saved cases, for `report::exploration`. `{}` prints all of a
-//! [`Summary`], as `--verbose` does, and `{:#}` prints its outline.
+//! [`RecoverySummary`], as `--verbose` does, and `{:#}` prints its outline.
 //!
 //! A *saved case* is a failure that an earlier run wrote to the `--regressions` folder, and that this run has replayed. A *finding* stands
 //! for all failures with one symptom, its *cause*. It is *new*, and fails the run, unless it is expected or less severe than `--tier`.
@@ -8,16 +8,16 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use lookback_command::counted;
-use lookback_reproduce::replay::Listing;
+use lookback_reproduce::replay::ReplayListing;
 
 use super::truncate;
-use crate::judge::recovery::{Finding, Summary};
+use crate::judge::recovery::{FailureGroup, RecoverySummary};
 
 /// The maximum number of lines in each of the lists "not compared" and "not deleted".
 const LISTED_MAX: usize = 5;
 
 /// The alternate form (`{:#}`) is an outline that omits the causes and the successful recoveries.
-impl fmt::Display for Summary {
+impl fmt::Display for RecoverySummary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write_saved_cases(out)?;
         self.write_programs(out)?;
@@ -42,11 +42,11 @@ impl fmt::Display for Summary {
     }
 }
 
-impl Summary {
+impl RecoverySummary {
     fn write_saved_cases(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.replayed > 0 {
             let heading = &format!("saved cases: {} replayed", self.replayed);
-            let listing = Listing {
+            let listing = ReplayListing {
                 heading,
                 cases: &self.saved_cases,
             };
@@ -145,7 +145,7 @@ impl Summary {
     }
 
     /// The findings that are expected, or below `--tier`.
-    fn expected_findings(&self) -> impl Iterator<Item = &Finding> {
+    fn expected_findings(&self) -> impl Iterator<Item = &FailureGroup> {
         self.findings
             .iter()
             .filter(|it| !it.is_new && !it.is_excused)

@@ -1,5 +1,5 @@
 //! Describes a failure that has not been shrunk as a [`Story`]: the title, requests, and expected and actual results that a report
-//! prints. A [`Finding`] is a failure of a recovery program, and a [`CauseReport`] is one of item programs. Each stands for all
+//! prints. A [`FailureGroup`] is a failure of a recovery program, and a [`CauseReport`] is one of item programs. Each stands for all
 //! failures with one symptom, their *cause*. In item programs, `expected` is the reference's response and `found` is the target's.
 
 mod differences;
@@ -15,9 +15,9 @@ use lookback_reproduce::Trigger;
 use serde_json::Value;
 
 use super::CauseReport;
-use crate::judge::items::difference::{Kind, READ_BACK_PREFIX};
+use crate::judge::items::difference::{DifferenceKind, READ_BACK_PREFIX};
 use crate::judge::items::places::{ANY, OMITTED_SEGMENTS, differing_places, generic_path};
-use crate::judge::recovery::Finding;
+use crate::judge::recovery::FailureGroup;
 use differences::without_common_parts;
 
 /// The minimum number of requests with one cause before the title names what they have in common. With fewer, that may be chance.
@@ -25,7 +25,7 @@ const EXAMPLES_MIN: usize = 3;
 /// The maximum length of an error message in a title.
 const MESSAGE_CHARS_MAX: usize = 110;
 
-impl Finding {
+impl FailureGroup {
     /// The id of the rule that the finding breaks; `None` if the unshrunk failure does not show which one that is.
     pub(crate) fn rule(&self) -> Option<&str> {
         rule_of_finding(self.example()?, &[&self.clause])
@@ -146,7 +146,7 @@ impl CauseReport {
 
     fn shown_responses(&self) -> ShownResponses {
         // Unless the difference is within the bodies, the error or the success of each response says it all.
-        if self.cause.kind != Kind::Body {
+        if self.cause.kind != DifferenceKind::Body {
             return ShownResponses {
                 expected: outcome(&self.expected),
                 got: outcome(&self.found),

@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 
 use lookback_command::counted;
 
-use crate::judge::items::known::{Class, Classification, KnownCauses};
+use crate::judge::items::known::{Classification, EvidenceClass, KnownCauses};
 
 /// The markers around the generated section of a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- exploration:begin -->\n", "<!-- exploration:end -->");
@@ -44,15 +44,15 @@ fn write_row(text: &mut String, known: &KnownCauses) {
         "| {title} | {} | {accepted_percent:.0} % | {} | {} | {} | {} |",
         measured.steps,
         measured.differences,
-        class_cell(known, Class::RecordSaysModel),
-        class_cell(known, Class::DocumentSaysModel),
-        class_cell(known, Class::Undecided)
+        class_cell(known, EvidenceClass::RecordSaysModel),
+        class_cell(known, EvidenceClass::DocumentSaysModel),
+        class_cell(known, EvidenceClass::Undecided)
     );
 }
 
 /// Lists the undecided differences of one service, if it has been measured and has any.
 fn write_undecided(text: &mut String, known: &KnownCauses) {
-    let undecided = seen_causes(known, Class::Undecided);
+    let undecided = seen_causes(known, EvidenceClass::Undecided);
     if known.measured.is_none() || undecided.is_empty() {
         return;
     }
@@ -64,7 +64,7 @@ fn write_undecided(text: &mut String, known: &KnownCauses) {
 
 /// A table cell such as `3 causes, 120`: the number of distinct differences (*causes*) that have this kind of evidence, and the number of
 /// calls that showed them.
-fn class_cell(known: &KnownCauses, class: Class) -> String {
+fn class_cell(known: &KnownCauses, class: EvidenceClass) -> String {
     let causes = seen_causes(known, class);
     let call_count: u64 = causes.iter().map(|it| it.seen).sum();
     match causes.len() {
@@ -74,7 +74,7 @@ fn class_cell(known: &KnownCauses, class: Class) -> String {
 }
 
 /// The known differences with this kind of evidence that occurred in the measured run.
-fn seen_causes(known: &KnownCauses, class: Class) -> Vec<&Classification> {
+fn seen_causes(known: &KnownCauses, class: EvidenceClass) -> Vec<&Classification> {
     let is_seen = |it: &&Classification| it.class == class && it.seen > 0;
     known.causes.iter().filter(is_seen).collect()
 }

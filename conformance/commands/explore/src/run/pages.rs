@@ -11,7 +11,7 @@ use lookback_client::pagination::{Cursors, EndlessListing, cursor};
 use lookback_traffic::program::ProgramStep;
 use serde_json::{Map, Value, json};
 
-use super::side::{Outcome, Side};
+use super::side::{CallOutcome, Side};
 
 /// The maximum number of Scan segments to read. If a Scan has more, only its first response is compared.
 pub(crate) const SEGMENTS_MAX: i64 = 8;
@@ -22,25 +22,25 @@ pub(crate) const NO_LAST_PAGE: &str = "(no last page)";
 
 impl Side {
     /// Fills up a short page. Any other response is returned as it is, and so is a page whose successors cannot be read.
-    pub(super) async fn fill_page(&self, request: &Request, first: Answer) -> Outcome {
+    pub(super) async fn fill_page(&self, request: &Request, first: Answer) -> CallOutcome {
         let Some(mut page) = ShortPage::of(request, &first) else {
             return first.into();
         };
         while let Some(next) = page.next_request() {
             match self.send_request(&next).await {
-                Outcome::Answer(answer) => page.add(*answer),
+                CallOutcome::Answer(answer) => page.add(*answer),
                 other => return other,
             }
         }
         match page.filled().and_then(|it| it.json) {
-            Some(full) => Outcome::Pages(full),
+            Some(full) => CallOutcome::Pages(full),
             None => first.into(),
         }
     }
 
     /// Follows LastEvaluatedKey from the `first` page to the last page of every segment, and joins the pages. In a parallel Scan, `first`
     /// is taken to be of segment 0. If a later request fails, its outcome is returned in place of the pages.
-    pub(super) async fn read_all_pages(&self, step: &ProgramStep, first: Answer) -> Outcome {
+    pub(super) async fn read_all_pages(&self, step: &ProgramStep, first: Answer) -> CallOutcome {
         // A body that is no JSON object cannot be given a cursor, so its only response is compared.
         let Ok(Value::Object(request)) = serde_json::from_str::<Value>(&step.text()) else {
             return first.into();
@@ -75,11 +75,11 @@ impl Side {
             }
             let next_request = read.request_for(segment, start_key);
             match self.send(&step.operation, next_request).await {
-                Outcome::Answer(answer) if answer.is_ok() => page = *answer,
+                CallOutcome::Answer(answer) if answer.is_ok() => page = *answer,
                 other => return other,
             }
         }
-        Outcome::Pages(joined.into_json())
+        CallOutcome::Pages(joined.into_json())
     }
 }
 

@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex};
 use lookback_cases::finding::{Finding, Findings};
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, TargetLost, Verdict, judge_program};
-use lookback_cases::verdict::trail::Ending;
+use lookback_cases::verdict::trail::RunEnding;
 use lookback_cases::words;
 use lookback_client::Identities;
 use lookback_command::CommandError;
@@ -221,7 +221,7 @@ impl Explorer {
         let is_late = until.is_some_and(|deadline| Instant::now() >= deadline);
         let mut results = BTreeMap::new();
         for run in runs {
-            let is_cut_off = is_late && run.result.trail.ending == Some(Ending::Indeterminate);
+            let is_cut_off = is_late && run.result.trail.ending == Some(RunEnding::Indeterminate);
             results.insert(run.result.id.clone(), Finished { run, is_cut_off });
         }
         Ok(results)

@@ -56,7 +56,7 @@ const NO_ARN: &str = "arn:none";
 
 /// The outcome of a call.
 #[derive(Clone, Debug)]
-pub enum Outcome {
+pub enum CallOutcome {
     /// A response, which may be an error.
     Answer(Box<Answer>),
     /// The pages of a Query or Scan, joined.
@@ -65,19 +65,19 @@ pub enum Outcome {
     Nothing(Unreachable),
 }
 
-impl From<Answer> for Outcome {
+impl From<Answer> for CallOutcome {
     fn from(answer: Answer) -> Self {
         Self::Answer(Box::new(answer))
     }
 }
 
-impl From<Result<Answer, Unreachable>> for Outcome {
+impl From<Result<Answer, Unreachable>> for CallOutcome {
     fn from(result: Result<Answer, Unreachable>) -> Self {
         result.map_or_else(Self::Nothing, Self::from)
     }
 }
 
-impl Outcome {
+impl CallOutcome {
     /// A successful read without its consumed capacity. Any other outcome stays as it is.
     pub(crate) fn without_capacity(self) -> Self {
         match self {
@@ -129,7 +129,7 @@ pub struct Side {
     /// The steps so far that may have changed a table.
     changes: Mutex<Vec<Change>>,
     /// The server errors and lost connections that a retry has got past, each with its operation.
-    setbacks: Mutex<Vec<(String, Outcome)>>,
+    setbacks: Mutex<Vec<(String, CallOutcome)>>,
     wait_max: Duration,
     /// Set once a wait has timed out, to a description of it. Later responses then say nothing about the service.
     timed_out: OnceLock<String>,
@@ -187,7 +187,7 @@ impl Side {
     }
 
     /// The first server error or lost connection of this step that a retry has got past. Those of its polls are forgotten.
-    pub(crate) fn take_setback(&self, step: &ProgramStep) -> Option<Outcome> {
+    pub(crate) fn take_setback(&self, step: &ProgramStep) -> Option<CallOutcome> {
         let setbacks = std::mem::take(&mut *lock(&self.setbacks));
         let first = setbacks
             .into_iter()
@@ -205,13 +205,13 @@ impl Side {
 
     /// Sends the step's request. If that succeeds, it also waits until a changed table is ACTIVE, resends the unprocessed part of a batch,
     /// and fills up a short page, or follows all pages where the step asks for that.
-    pub async fn call(&self, step: &ProgramStep) -> Outcome {
+    pub async fn call(&self, step: &ProgramStep) -> CallOutcome {
         // A step may ask for time to pass before its request.
         let pause = Duration::from_secs(step.gap_s.into());
         if !pause.is_zero()
             && let Err(why) = self.target.wait(pause).await
         {
-            return Outcome::Nothing(why);
+            return CallOutcome::Nothing(why);
         }
         let request = self.request(&step.operation, step.text());
         // The pause before a read counts too.
@@ -220,14 +220,14 @@ impl Side {
             lock(&self.changes).push(Change { pause, request });
         }
         let first = match self.send_until_possible(&request).await {
-            Outcome::Answer(answer) if answer.is_ok() => answer,
+            CallOutcome::Answer(answer) if answer.is_ok() => answer,
             other => return other,
         };
         match operation_of(step) {
             Some(Operation::UpdateTable | Operation::CreateTable) => {
                 self.note_arn(table_name(step), &first);
                 self.wait_until_active(table_name(step)).await;
-                Outcome::Answer(first)
+                CallOutcome::Answer(first)
             }
             Some(Operation::BatchWriteItem | Operation::BatchGetItem) => {
                 self.finish_batch(step, first).await
@@ -235,7 +235,7 @@ impl Side {
             _ => match step.reading {
                 Reading::Pages => self.read_all_pages(step, *first).await,
                 Reading::Whole => self.fill_page(&request, *first).await,
-                Reading::Outcome => Outcome::Answer(first),
+                Reading::Outcome => CallOutcome::Answer(first),
             },
         }
     }
@@ -251,9 +251,9 @@ impl Side {
     }
 
     /// Repeats a request while the service says that it is not possible yet, as after a change of tags.
-    async fn send_until_possible(&self, request: &Request) -> Outcome {
-        let delay_s = |outcome: &Outcome| match outcome {
-            Outcome::Answer(answer) => temporary_error_s(&request.operation, answer),
+    async fn send_until_possible(&self, request: &Request) -> CallOutcome {
+        let delay_s = |outcome: &CallOutcome| match outcome {
+            CallOutcome::Answer(answer) => temporary_error_s(&request.operation, answer),
             _ => None,
         };
         let mut outcome = self.send_request(request).await;
@@ -273,7 +273,7 @@ impl Side {
     }
 
     /// Sends the unprocessed part of a batch again until none is left, and joins the responses.
-    async fn finish_batch(&self, step: &ProgramStep, mut answer: Box<Answer>) -> Outcome {
+    async fn finish_batch(&self, step: &ProgramStep, mut answer: Box<Answer>) -> CallOutcome {
         let mut request: Map<String, Value> =
             serde_json::from_str(&step.text()).unwrap_or_default();
         while let Some(earlier) = &answer.json
@@ -283,7 +283,7 @@ impl Side {
             requested.clone_from(remainder);
             let text = Value::Object(request.clone()).to_string();
             let mut later = match self.send(&step.operation, text).await {
-                Outcome::Answer(later) if later.is_ok() => later,
+                CallOutcome::Answer(later) if later.is_ok() => later,
                 other => return other,
             };
             if let Some(json) = &mut later.json {
@@ -293,7 +293,7 @@ impl Side {
             }
             answer = later;
         }
-        Outcome::Answer(answer)
+        CallOutcome::Answer(answer)
     }
 
     /// Polls until a table and its indexes are ACTIVE, or notes that the time has run out.
@@ -350,17 +350,17 @@ impl Side {
     }
 
     /// Sends a request whose `text` has placeholders for table names.
-    pub(super) async fn send(&self, operation: &str, text: String) -> Outcome {
+    pub(super) async fn send(&self, operation: &str, text: String) -> CallOutcome {
         self.send_request(&self.request(operation, text)).await
     }
 
     /// Sends a request, with retries. Notes in the ledger what each try may have created.
-    pub(super) async fn send_request(&self, request: &Request) -> Outcome {
+    pub(super) async fn send_request(&self, request: &Request) -> CallOutcome {
         let first_setback = OnceLock::new();
         let watch = |outcome: &Result<Answer, Unreachable>| {
             lock(&self.ledger).note(request, outcome.as_ref().ok());
             if retry::may_have_had_effect(outcome) {
-                first_setback.get_or_init(|| Outcome::from(outcome.clone()));
+                first_setback.get_or_init(|| CallOutcome::from(outcome.clone()));
             }
         };
         let last = retry::call_watched(self.service(), request, &watch).await;
@@ -406,17 +406,19 @@ impl Side {
 }
 
 /// Whether it is worth polling again after this outcome of DescribeTable.
-fn may_still_become_active(described: &Outcome) -> bool {
+fn may_still_become_active(described: &CallOutcome) -> bool {
     match described {
-        Outcome::Answer(answer) if answer.is_ok() => !answer.at("/Table").is_some_and(is_active),
-        Outcome::Answer(answer) => {
+        CallOutcome::Answer(answer) if answer.is_ok() => {
+            !answer.at("/Table").is_some_and(is_active)
+        }
+        CallOutcome::Answer(answer) => {
             // A new table may be invisible for a moment (clause TABLE-002).
             let is_not_visible_yet = answer.error() == Some("ResourceNotFoundException");
             is_not_visible_yet || answer.is_throttle() || answer.is_server_error()
         }
         // The service is down, which the program's next step will report.
-        Outcome::Nothing(Unreachable::Refused(_)) => false,
-        Outcome::Nothing(_) | Outcome::Pages(_) => true,
+        CallOutcome::Nothing(Unreachable::Refused(_)) => false,
+        CallOutcome::Nothing(_) | CallOutcome::Pages(_) => true,
     }
 }
 

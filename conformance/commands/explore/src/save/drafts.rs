@@ -5,7 +5,7 @@
 //! [`Drafts::store`] replaces it in one of the ways that [`Stored`] lists. If several causes shrink to the same calls, one case covers them
 //! all, and is identified by the first of them.
 //!
-//! The *test* of a case is its pytest file. An [`Entry`] is a case in memory, and `entry.found` is the metadata that its file keeps in the
+//! The *test* of a case is its pytest file. An [`FailingProgram`] is a case in memory, and `entry.found` is the metadata that its file keeps in the
 //! field `found`: the causes, whether the case is shrunk, and checksums.
 
 use std::collections::BTreeMap;
@@ -18,10 +18,10 @@ use lookback_cases::corpus::Corpus;
 use lookback_cases::finding::Findings;
 use lookback_command::CommandError;
 use lookback_reproduce::files::Folder;
-use lookback_reproduce::{Defect, Failure, Reproduction};
+use lookback_reproduce::{LikelyDefect, Reproduction, TrackedFailure};
 
 use super::case_file::{SavedFile, files_in, is_as_saved};
-use super::entry::{Entry, Paths};
+use super::entry::{FailingProgram, Paths};
 use crate::run::lock;
 
 /// How a shrunk finding was saved.
@@ -38,12 +38,12 @@ pub(crate) enum Stored {
 #[derive(Debug)]
 pub struct Drafts {
     pub(crate) folder: Folder,
-    /// The name of the service under test; see [`super::Options::target`].
+    /// The name of the service under test; see [`super::SaveOptions::target`].
     pub(crate) target: String,
     /// The command that the files name as their origin.
     pub(crate) command: String,
     /// The entries, keyed by their first cause.
-    entries: Mutex<BTreeMap<String, Entry>>,
+    entries: Mutex<BTreeMap<String, FailingProgram>>,
 }
 
 impl Drafts {
@@ -60,12 +60,12 @@ impl Drafts {
         }
     }
 
-    pub(crate) fn entries(&self) -> MutexGuard<'_, BTreeMap<String, Entry>> {
+    pub(crate) fn entries(&self) -> MutexGuard<'_, BTreeMap<String, FailingProgram>> {
         lock(&self.entries)
     }
 
     /// A copy of the entry with this first cause.
-    pub(crate) fn entry(&self, first_cause: &str) -> Option<Entry> {
+    pub(crate) fn entry(&self, first_cause: &str) -> Option<FailingProgram> {
         self.entries().get(first_cause).cloned()
     }
 
@@ -99,14 +99,14 @@ impl Drafts {
     }
 
     /// Adds an entry, or replaces the one with the same first cause. Writes no file.
-    pub(crate) fn note(&self, entry: Entry) {
+    pub(crate) fn note(&self, entry: FailingProgram) {
         if let Some(first_cause) = entry.found.causes.first().cloned() {
             self.entries().insert(first_cause, entry);
         }
     }
 
     /// Saves a case that has just failed on the service and passed on the model. If it cannot be written, the search goes on.
-    pub(crate) fn add(&self, mut entry: Entry) {
+    pub(crate) fn add(&self, mut entry: FailingProgram) {
         match entry.write_case(&self.folder) {
             Ok(_) => self.note(entry),
             Err(error) => lookback_command::warn(&error.to_string()),
@@ -116,7 +116,7 @@ impl Drafts {
     /// Saves `shrunk` in place of `entry`, the draft from which it was shrunk.
     pub(crate) fn store(
         &self,
-        mut entry: Entry,
+        mut entry: FailingProgram,
         shrunk: &Reproduction,
         corpus: &Corpus,
     ) -> Result<Stored, CommandError> {
@@ -160,7 +160,7 @@ impl Drafts {
     /// Adds the causes of `entry` to the `existing` case, and removes the files of `entry`.
     fn merge(
         &self,
-        mut entry: Entry,
+        mut entry: FailingProgram,
         existing: SavedFile,
         shrunk: &Reproduction,
         corpus: &Corpus,
@@ -189,7 +189,7 @@ impl Drafts {
     /// Makes `existing`, a case file that this run does not track yet, the file of `entry`, and writes its test.
     fn adopt(
         &self,
-        mut entry: Entry,
+        mut entry: FailingProgram,
         existing: SavedFile,
         shrunk: &Reproduction,
         corpus: &Corpus,
@@ -211,7 +211,7 @@ impl Drafts {
 
     /// Registers a case from the folder that this run has rerun, and that still fails. If a user has written or edited it, it is marked as
     /// shrunk: only drafts are shrunk and replaced, so it is never overwritten.
-    pub(crate) fn add_replayed(&self, case: &Case, findings: &Findings, failure: Failure) {
+    pub(crate) fn add_replayed(&self, case: &Case, findings: &Findings, failure: TrackedFailure) {
         // The id of a replayed case is its path.
         let path = PathBuf::from(&case.id);
         let name = path
@@ -225,20 +225,23 @@ impl Drafts {
         if !is_as_saved(case) {
             found.shrunk = true;
         }
-        self.note(Entry {
-            defect: Defect::of_case(case, &failure),
+        self.note(FailingProgram {
+            defect: LikelyDefect::of_case(case, &failure),
             file: Some(SavedFile {
                 path,
                 content: case.source.clone(),
             }),
             is_from_earlier_run: true,
-            ..Entry::of_case(name, case, failure, found)
+            ..FailingProgram::of_case(name, case, failure, found)
         });
     }
 }
 
 /// The path of another case that has a test for the defect of `entry`.
-fn tested_lookalike(entries: &BTreeMap<String, Entry>, entry: &Entry) -> Option<PathBuf> {
+fn tested_lookalike(
+    entries: &BTreeMap<String, FailingProgram>,
+    entry: &FailingProgram,
+) -> Option<PathBuf> {
     let defect = entry.defect.as_ref()?;
     for other in entries.values() {
         let is_lookalike = other.path() != entry.path() && other.defect.as_ref() == Some(defect);

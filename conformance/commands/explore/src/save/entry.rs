@@ -16,7 +16,7 @@ use lookback_cases::program::Program;
 use lookback_command::CommandError;
 use lookback_machine::Script;
 use lookback_reproduce::files::{self, Folder};
-use lookback_reproduce::{Defect, Failure, Reproduction, case_text};
+use lookback_reproduce::{LikelyDefect, Reproduction, TrackedFailure, case_text};
 use serde_json::{Value, json};
 
 use super::case_file::{SavedFile, case_crc, files_in, remove};
@@ -24,18 +24,18 @@ use super::failure_id::failure_id;
 
 /// A failing program, with all that is needed to save it.
 #[derive(Clone, Debug)]
-pub(crate) struct Entry {
+pub(crate) struct FailingProgram {
     /// The name of its file, without the extension.
     pub name: String,
     pub title: String,
     pub program: Program,
     pub content: Content,
     /// How the program fails on the service.
-    pub failure: Failure,
+    pub failure: TrackedFailure,
     /// The metadata in the file's field `found`: the causes, whether the case is shrunk, and checksums.
     pub found: Found,
     /// Equal for two entries that seem to show the same defect. It is known once the program has been shrunk or replayed.
-    pub defect: Option<Defect>,
+    pub defect: Option<LikelyDefect>,
     /// Where the case is, once it is saved.
     pub file: Option<SavedFile>,
     /// Whether its file existed before this run, saved by an earlier run or by a user.
@@ -60,9 +60,9 @@ pub(crate) struct Paths {
     pub test: Option<PathBuf>,
 }
 
-impl Entry {
+impl FailingProgram {
     /// Creates an unsaved entry from a parsed case file.
-    pub fn of_case(name: String, case: &Case, failure: Failure, found: Found) -> Self {
+    pub fn of_case(name: String, case: &Case, failure: TrackedFailure, found: Found) -> Self {
         Self {
             name,
             title: case.title.clone(),

@@ -7,11 +7,11 @@
 
 use lookback_cases::finding::Findings;
 use lookback_cases::stored::outline::by_step;
-use lookback_reproduce::Failure;
+use lookback_reproduce::TrackedFailure;
 use serde_json::json;
 
 /// The id that distinguishes a failure from others in its case: its step, its cause, and the kind of item mismatch, if any.
-pub(super) fn failure_id(failure: &Failure) -> String {
+pub(super) fn failure_id(failure: &TrackedFailure) -> String {
     // Serialising a mismatch gives its name, such as "missing" or "extra". If there is none, it gives null, which is not a string.
     match json!(failure.mismatch()).as_str() {
         Some(mismatch) => format!("{} ({mismatch})", step_and_cause(failure)),
@@ -20,12 +20,12 @@ pub(super) fn failure_id(failure: &Failure) -> String {
 }
 
 /// Whether a saved `id` matches this failure. Also accepts the ids of release 0.6.0, which lack the kind of mismatch.
-pub(crate) fn has_failure_id(failure: &Failure, id: &str) -> bool {
+pub(crate) fn has_failure_id(failure: &TrackedFailure, id: &str) -> bool {
     id == failure_id(failure) || id == step_and_cause(failure)
 }
 
 /// The first two parts of an id, such as `steps/7 missing items`. A part that the failure does not have is left out.
-fn step_and_cause(failure: &Failure) -> String {
+fn step_and_cause(failure: &TrackedFailure) -> String {
     let finding = failure.finding();
     let mut parts = Vec::new();
     if let Some(index) = finding.step.index {

@@ -1,6 +1,6 @@
-//! Turns what the search has found into [`Entry`]s, the failing programs that can be saved as cases.
+//! Turns what the search has found into [`FailingProgram`]s, the failing programs that can be saved as cases.
 //!
-//! A recovery program (backups, restores, exports and imports) yields a [`Finding`], and an item program a difference from the
+//! A recovery program (backups, restores, exports and imports) yields a [`FailureGroup`], and an item program a difference from the
 //! reference model. Both are known by their *cause*, the symptom by which failures are grouped, such as `backup: missing items`.
 //!
 //! [`Drafts`] tracks the saved cases. The search saves one, not yet shrunk, as soon as it finds a new cause.
@@ -8,25 +8,25 @@
 use lookback_cases::case::found::Found;
 use lookback_cases::program::Program;
 use lookback_machine::Script;
-use lookback_reproduce::{Failure, with_check};
+use lookback_reproduce::{TrackedFailure, with_check};
 
 use super::entry::Content;
-use super::{Drafts, Entry};
-use crate::judge::items::Pair;
-use crate::judge::recovery::{Finding, Summary};
+use super::{Drafts, FailingProgram};
+use crate::judge::items::ServicePair;
+use crate::judge::recovery::{FailureGroup, RecoverySummary};
 use crate::shrink::assertion::{Gaps, failing_case};
-use crate::shrink::{Shrunk, case_file};
+use crate::shrink::{ShrunkItemProgram, case_file};
 
 /// The id of a recovery program that is about to be saved.
 const ID: &str = "recovery/found";
 
-impl Entry {
+impl FailingProgram {
     /// The entry for the finding of a recovery program, whose program ends with the failing step. `command` is the command line that
     /// found it, which the case file quotes. `None` if no valid case can show it.
-    pub fn of_finding(finding: &Finding, command: &str) -> Option<Self> {
+    pub fn of_finding(finding: &FailureGroup, command: &str) -> Option<Self> {
         let title = finding.title.as_ref().unwrap_or(&finding.cause);
         let why = format!("Found by `{command}`: {}", finding.detail);
-        let failure = Failure::clone(finding.failure.as_ref()?);
+        let failure = TrackedFailure::clone(finding.failure.as_ref()?);
         let found = Found::new(finding.cause.clone(), finding.tier);
         let script = finding.shortest()?.script;
         let mut program = program_citing(&script, &finding.clause)?;
@@ -75,8 +75,8 @@ impl Entry {
     /// The entry for the difference of an item program on the service named `target`. `gaps` says whether the case keeps the waits between
     /// the program's calls. This runs the case, and returns `None` unless it passes on the model and fails on the service.
     pub async fn of_difference(
-        pair: &Pair,
-        program: &Shrunk,
+        pair: &ServicePair,
+        program: &ShrunkItemProgram,
         target: &str,
         command: &str,
         gaps: Gaps,
@@ -103,7 +103,7 @@ fn program_citing(script: &Script, clause: &str) -> Option<Program> {
 
 impl Drafts {
     /// Saves the difference of an item program, if the service is known to be wrong in it, and its cause has no case yet.
-    pub(crate) async fn add_items(&self, pair: &Pair, unshrunk: &Shrunk) {
+    pub(crate) async fn add_items(&self, pair: &ServicePair, unshrunk: &ShrunkItemProgram) {
         let difference = &unshrunk.difference;
         // A *doubt* is a reason, from `corpus/api/fields.txt`, why a correct service may differ from the model in this way.
         let has_evidence = difference.cause.doubt(&difference.request).is_none();
@@ -111,18 +111,23 @@ impl Drafts {
             return;
         }
         // Omit the waits: the case is tried on the service, where a wait would move the clock of the programs that are still running.
-        let entry =
-            Entry::of_difference(pair, unshrunk, &self.target, &self.command, Gaps::Omitted);
+        let entry = FailingProgram::of_difference(
+            pair,
+            unshrunk,
+            &self.target,
+            &self.command,
+            Gaps::Omitted,
+        );
         if let Some(entry) = entry.await {
             self.add(entry);
         }
     }
 
     /// Saves each new finding that has no case yet. Their programs have failed on the service and passed on the model.
-    pub(crate) fn add_recovery(&self, summary: &Summary) {
+    pub(crate) fn add_recovery(&self, summary: &RecoverySummary) {
         for finding in summary.new_findings() {
             if !self.has_case_for(&finding.cause)
-                && let Some(entry) = Entry::of_finding(finding, &self.command)
+                && let Some(entry) = FailingProgram::of_finding(finding, &self.command)
             {
                 self.add(entry);
             }
@@ -131,7 +136,7 @@ impl Drafts {
 
     /// Reports one defect as one finding. A saved case lists all the causes that have shrunk to it, and is known by the first of them.
     /// Suppose that it lists A and B, and that both are new findings of this run. Then B is removed, and its count is added to that of A.
-    pub(crate) fn merge_findings(&self, summary: &mut Summary) {
+    pub(crate) fn merge_findings(&self, summary: &mut RecoverySummary) {
         let new_causes: Vec<String> = summary.new_findings().map(|it| it.cause.clone()).collect();
         let mut merged = Vec::new();
         for finding in std::mem::take(&mut summary.findings) {

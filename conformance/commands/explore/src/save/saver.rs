@@ -18,11 +18,11 @@ use lookback_cases::corpus::Source;
 use lookback_cases::finding::RecoveryPath;
 use lookback_command::CommandError;
 
-use super::{Drafts, Entry, Options, Progress, SaveEvent, clauses, origin};
+use super::{Drafts, FailingProgram, SaveEvent, SaveOptions, ShrinkProgress, clauses, origin};
 use crate::judge::exploration::Exploration;
-use crate::judge::items::Pair;
+use crate::judge::items::ServicePair;
 use crate::run::{Explorer, core_count};
-use crate::settings::Plan;
+use crate::settings::ItemSettings;
 use selection::{SaveQueue, UnshrunkFinding};
 use shrinking::{FindingShrinker, Shrinking};
 use writing::CaseWriter;
@@ -30,14 +30,14 @@ use writing::CaseWriter;
 /// Shrinks and saves the selected findings of a run.
 #[non_exhaustive]
 pub struct Saver<'a> {
-    options: &'a Options,
+    options: &'a SaveOptions,
     run: &'a Exploration,
     source: Source,
     drafts: Arc<Drafts>,
     selection: SaveQueue<'a>,
     /// How many of the selected findings have been shrunk so far, for the progress display.
     pub done: AtomicU64,
-    progress: Progress,
+    progress: ShrinkProgress,
 }
 
 /// A finding to save.
@@ -89,7 +89,7 @@ pub(crate) struct SavedCase {
 
 impl<'a> Saver<'a> {
     /// Selects the findings of `run` to save. `source` is the corpus, which determines the default folder.
-    pub fn new(options: &'a Options, source: &Source, run: &'a Exploration) -> Self {
+    pub fn new(options: &'a SaveOptions, source: &Source, run: &'a Exploration) -> Self {
         let drafts = options.drafts.clone().unwrap_or_else(|| {
             let folder = options.folder_in(source);
             let command = origin(run.items.seed);
@@ -106,7 +106,7 @@ impl<'a> Saver<'a> {
             selection: SaveQueue::of(run, options, &drafts),
             drafts,
             done: AtomicU64::new(0),
-            progress: Progress::default(),
+            progress: ShrinkProgress::default(),
         }
     }
 
@@ -198,7 +198,9 @@ impl<'a> Saver<'a> {
 
     fn has_test(&self, candidate: UnshrunkFinding<'_>) -> bool {
         let entries = self.drafts.entries();
-        entries.get(&candidate.cause()).is_some_and(Entry::has_test)
+        entries
+            .get(&candidate.cause())
+            .is_some_and(FailingProgram::has_test)
     }
 
     /// Shrinks and saves each finding, and reports it to `observe`. `pair` and `plan` rerun item programs. Once `stop` is set,
@@ -209,8 +211,8 @@ impl<'a> Saver<'a> {
     pub async fn save(
         &self,
         explorer: &Explorer,
-        pair: &Pair,
-        plan: &Plan,
+        pair: &ServicePair,
+        plan: &ItemSettings,
         stop: &AtomicBool,
         observe: impl Fn(SaveEvent<'_>),
     ) -> Result<(), CommandError> {

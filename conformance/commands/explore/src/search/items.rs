@@ -10,27 +10,31 @@ use futures::StreamExt as _;
 use lookback_command::Shard;
 
 use super::confirm::items::Examiner;
-use crate::judge::items::Pair;
-use crate::judge::items::difference::Kind;
+use crate::judge::items::ServicePair;
+use crate::judge::items::difference::DifferenceKind;
 use crate::judge::items::execute::ProgramResult;
 use crate::judge::items::results::CampaignResult;
 use crate::run::joined;
 use crate::run::side::WAIT_MAX;
 use crate::save::Drafts;
-use crate::settings::{CampaignControl, Plan};
-use crate::shrink::Shrunk;
+use crate::settings::{CampaignControl, ItemSettings};
+use crate::shrink::ShrunkItemProgram;
 
 /// Runs programs until enough calls are compared, the target stays unreachable, or `control` ends the run. Unless
-/// [`Plan::keeps_going`] is set, a difference that is not already known also ends it.
-pub async fn explore(pair: &Pair, plan: &Plan, control: &CampaignControl) -> CampaignResult {
+/// [`ItemSettings::keeps_going`] is set, a difference that is not already known also ends it.
+pub async fn explore(
+    pair: &ServicePair,
+    plan: &ItemSettings,
+    control: &CampaignControl,
+) -> CampaignResult {
     explore_saving(pair, plan, Shard::default(), control, None).await
 }
 
 /// Like [`explore`], for one shard of the programs and its share of the steps. With `drafts`, the first program that shows each new cause
 /// is saved there at once, before any shrinking.
 pub async fn explore_saving(
-    pair: &Pair,
-    plan: &Plan,
+    pair: &ServicePair,
+    plan: &ItemSettings,
     shard: Shard,
     control: &CampaignControl,
     drafts: Option<&Drafts>,
@@ -99,11 +103,11 @@ pub async fn explore_saving(
 
 fn lacks_answers(result: &ProgramResult) -> bool {
     let mut differences = result.differences.iter();
-    result.lost.is_some() || differences.any(|it| it.cause.kind == Kind::Unanswered)
+    result.lost.is_some() || differences.any(|it| it.cause.kind == DifferenceKind::Unanswered)
 }
 
 /// Whether the service has stopped responding, or has shown a new cause in a campaign that ends at the first.
-fn must_stop(result: &CampaignResult, plan: &Plan) -> bool {
+fn must_stop(result: &CampaignResult, plan: &ItemSettings) -> bool {
     let has_stopped_responding = result.lost.is_some() || result.timed_out.is_some();
     let mut new_causes = result.unjudged();
     has_stopped_responding || (new_causes.next().is_some() && !plan.keeps_going)
@@ -122,8 +126,8 @@ fn needs_more(result: &CampaignResult, steps: u64) -> bool {
 /// Saves the causes that the program with this number was the first to show.
 async fn save_new_causes(
     drafts: &Drafts,
-    pair: &Pair,
-    plan: &Plan,
+    pair: &ServicePair,
+    plan: &ItemSettings,
     result: &CampaignResult,
     number: u64,
 ) {
@@ -131,7 +135,8 @@ async fn save_new_causes(
     for (_cause, occurrences) in new_causes {
         let first_program = occurrences.examples.first().map(|it| it.program);
         if first_program == Some(number) {
-            let unshrunk = Shrunk::as_found(occurrences.first.clone(), plan.program(number));
+            let unshrunk =
+                ShrunkItemProgram::as_found(occurrences.first.clone(), plan.program(number));
             drafts.add_items(pair, &unshrunk).await;
         }
     }

@@ -1,18 +1,18 @@
-//! Adds the result of each recovery program, an [`Execution`], to the [`Summary`] of a run: its findings, and what it has covered.
+//! Adds the result of each recovery program, an [`Execution`], to the [`RecoverySummary`] of a run: its findings, and what it has covered.
 //! `settings.gate` has the options that decide which findings fail the run.
 
 use std::collections::BTreeSet;
 
 use lookback_cases::finding::Tier;
 
-use crate::judge::recovery::{Finding, Summary};
+use crate::judge::recovery::{FailureGroup, RecoverySummary};
 use crate::run::recovery::Execution;
 use crate::run::{Explorer, lock};
 
 impl Explorer {
     /// Records the resources that a program could not delete, and, for the progress display, the recovery paths that it judged. This is
     /// called as soon as the program ends, even if its results are later dropped.
-    pub(super) fn record_progress(&self, summary: &mut Summary, execution: &Execution) {
+    pub(super) fn record_progress(&self, summary: &mut RecoverySummary, execution: &Execution) {
         summary
             .leftovers
             .extend_from_slice(&execution.run.leftovers);
@@ -21,9 +21,9 @@ impl Explorer {
     }
 
     /// A summary with nothing but the findings of one program.
-    pub(super) fn summary_of(&self, execution: &Execution) -> Summary {
+    pub(super) fn summary_of(&self, execution: &Execution) -> RecoverySummary {
         let gate = &self.settings.gate;
-        let mut summary = Summary::default();
+        let mut summary = RecoverySummary::default();
         for finding in execution.findings(gate) {
             summary.add(finding, gate);
         }
@@ -31,7 +31,7 @@ impl Explorer {
     }
 
     /// Adds one program's results to `summary`.
-    pub(super) fn record(&self, summary: &mut Summary, execution: &Execution) {
+    pub(super) fn record(&self, summary: &mut RecoverySummary, execution: &Execution) {
         let gate = &self.settings.gate;
         if !execution.is_uncounted {
             summary.programs += 1;
@@ -53,7 +53,12 @@ impl Explorer {
     }
 
     /// If a program has neither passed nor failed, records that it has left its later steps untested. That keeps the run from passing.
-    fn record_early_end(&self, summary: &mut Summary, execution: &Execution, findings: &[Finding]) {
+    fn record_early_end(
+        &self,
+        summary: &mut RecoverySummary,
+        execution: &Execution,
+        findings: &[FailureGroup],
+    ) {
         let Some((_verdict, reason)) = execution.inconclusive_verdict() else {
             return;
         };
@@ -72,7 +77,7 @@ impl Explorer {
 
     /// Adds what a program has tested: features, response fields, goals (things that a run should try at least once), injected faults and
     /// recovery paths.
-    fn record_coverage(&self, summary: &mut Summary, execution: &Execution) {
+    fn record_coverage(&self, summary: &mut RecoverySummary, execution: &Execution) {
         if let Some(feature) = execution.broken_feature() {
             summary.broken_features.insert(feature.to_owned());
         }
@@ -89,21 +94,21 @@ impl Explorer {
     }
 
     /// Adds a finding for each feature that the service no longer offers, although it did when the expectations were written.
-    pub(super) fn record_withdrawn_features(&self, summary: &mut Summary) {
+    pub(super) fn record_withdrawn_features(&self, summary: &mut RecoverySummary) {
         let gate = &self.settings.gate;
         for (feature, why) in summary.left_out.clone() {
             if let Some(cause) = gate.withdrawn_feature_cause(&feature) {
-                summary.add(Finding::new(Tier::Data, cause, why), gate);
+                summary.add(FailureGroup::new(Tier::Data, cause, why), gate);
             }
         }
     }
 
     /// Adds a finding for each operation that succeeded for some tables but was rejected as not implemented for others.
-    pub(super) fn record_partial_refusals(&self, summary: &mut Summary) {
+    pub(super) fn record_partial_refusals(&self, summary: &mut RecoverySummary) {
         for refusal in self.settings.shared.lacks().partial_refusals() {
             let cause = format!("{}: not implemented for some tables", refusal.operation);
             let detail = "a request that differs from it only in names has succeeded";
-            let finding = Finding::new(Tier::Data, cause, detail.to_owned());
+            let finding = FailureGroup::new(Tier::Data, cause, detail.to_owned());
             summary.add(finding, &self.settings.gate);
         }
     }

@@ -3,7 +3,7 @@
 //!
 //! The [`Schedule`] hands out numbered programs, beginning with *probes*, which test whether the service offers a feature, and above all
 //! each *path*, or way to recover items. The loop runs them in batches, several at a time. When a batch ends, the schedule learns from
-//! it at once, but its results enter the [`Summary`] in the order of their numbers, so that a seed always gives the same report.
+//! it at once, but its results enter the [`RecoverySummary`] in the order of their numbers, so that a seed always gives the same report.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -18,7 +18,7 @@ use crate::baseline::Builds;
 use crate::draw::Numbered;
 use crate::draw::queue::Queue;
 use crate::draw::schedule::Schedule;
-use crate::judge::recovery::{ProbeEndings, Summary, goals};
+use crate::judge::recovery::{ProbeEndings, RecoverySummary, goals};
 use crate::run::Explorer;
 use crate::run::recovery::{Abort, Execution};
 use crate::save::Drafts;
@@ -26,12 +26,12 @@ use crate::save::Drafts;
 impl Explorer {
     /// Runs programs until the configured number of steps is reached. Unless `keeps_going` is set, stops after the first batch
     /// with a new finding.
-    pub async fn explore(&self, summary: &mut Summary) {
+    pub async fn explore(&self, summary: &mut RecoverySummary) {
         self.explore_saving(summary, None).await;
     }
 
     /// Like [`Self::explore`]. The unshrunk program of each new finding is saved in `drafts` at once, so that a killed run loses none.
-    pub async fn explore_saving(&self, summary: &mut Summary, drafts: Option<&Drafts>) {
+    pub async fn explore_saving(&self, summary: &mut RecoverySummary, drafts: Option<&Drafts>) {
         let search = Search {
             explorer: self,
             summary,
@@ -48,7 +48,10 @@ impl Builds<'_> {
     ///
     /// # Errors
     /// A build cannot be reached.
-    pub async fn explore_recovery(&self, summary: &mut Summary) -> Result<(), CommandError> {
+    pub async fn explore_recovery(
+        &self,
+        summary: &mut RecoverySummary,
+    ) -> Result<(), CommandError> {
         let search = Search {
             explorer: &self.change.explorer,
             summary,
@@ -67,7 +70,7 @@ impl Builds<'_> {
 /// The state of one search. `quick_probes` adds the methods that run probes before the loop starts.
 pub(super) struct Search<'a> {
     pub explorer: &'a Explorer,
-    pub summary: &'a mut Summary,
+    pub summary: &'a mut RecoverySummary,
     /// How the probes that did not pass ended, which explains why a path was not judged.
     pub endings: ProbeEndings,
     /// Set when comparing with a baseline. It then receives every result, and decides when the search stops.
@@ -282,7 +285,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn save_drafts(&self, summary: &Summary) {
+    fn save_drafts(&self, summary: &RecoverySummary) {
         if let Some(drafts) = self.drafts {
             drafts.add_recovery(summary);
         }

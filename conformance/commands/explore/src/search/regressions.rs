@@ -5,7 +5,7 @@
 //! [`Tier`] of severity, and the id of its failure. A case that a user has written has no such field.
 //!
 //! A saved case is either *shrunk* to the steps that its failure needs, or a *draft*: the unshrunk program, saved as soon as it failed.
-//! [`Findings`] are the wrong results of one run of a case, whereas a [`Finding`] is the entry for one cause in the report.
+//! [`Findings`] are the wrong results of one run of a case, whereas a [`FailureGroup`] is the entry for one cause in the report.
 
 use std::cmp::Reverse;
 use std::io::ErrorKind;
@@ -20,10 +20,10 @@ use lookback_cases::{story, words};
 use lookback_command::CommandError;
 use lookback_gate::folder::Contents;
 use lookback_reproduce::replay::{ReplayOutcome, Replayed};
-use lookback_reproduce::{Failure, files};
+use lookback_reproduce::{TrackedFailure, files};
 use lookback_traffic::recovery::RECOVERY_CLAUSES;
 
-use crate::judge::recovery::{Finding, SavedFailure, Summary};
+use crate::judge::recovery::{FailureGroup, RecoverySummary, SavedFailure};
 use crate::run::Explorer;
 use crate::run::recovery::explanation;
 use crate::save::{Drafts, has_failure_id, is_as_saved};
@@ -78,8 +78,8 @@ fn tier(case: &Case, failure: &Findings) -> Tier {
 
 /// The failure in the latest step of a run, among those with this `id` if one is given. Of several failures in that step, it is
 /// the one whose kind of mismatch sorts first.
-fn last_failure(findings: &Findings, id: Option<&str>) -> Option<Failure> {
-    Failure::all_of(findings)
+fn last_failure(findings: &Findings, id: Option<&str>) -> Option<TrackedFailure> {
+    TrackedFailure::all_of(findings)
         .into_iter()
         .filter(|failure| id.is_none_or(|id| has_failure_id(failure, id)))
         .min_by_key(|failure| (Reverse(failure.finding().step.index), failure.mismatch()))
@@ -89,7 +89,7 @@ fn last_failure(findings: &Findings, id: Option<&str>) -> Option<Failure> {
 enum Recurrence {
     /// It fails in the same way. Any failure of a case that a user has written or edited counts as the same. The value is the failure in
     /// the form that the shrinker takes, if it has such a form.
-    Same(Option<Box<Failure>>),
+    Same(Option<Box<TrackedFailure>>),
     /// It fails in another way, but is still taken to be about its original cause.
     Different,
     /// It fails only in steps that are unrelated to its cause. Only an unshrunk case has such steps.
@@ -125,12 +125,12 @@ impl Recurrence {
     }
 
     /// The entry in the report for a case that fails in this way.
-    fn report_entry(&self, case: &Case, findings: &Findings, detail: String) -> Finding {
+    fn report_entry(&self, case: &Case, findings: &Findings, detail: String) -> FailureGroup {
         let mut entry = match self {
             Self::Same(_) | Self::Different => finding_under_saved_cause(case, findings, detail),
             Self::Unrelated => {
                 let cause = "a saved case fails, but not with the defect that it was saved for";
-                Finding::new(findings.tier(), cause.to_owned(), detail)
+                FailureGroup::new(findings.tier(), cause.to_owned(), detail)
             }
         };
         // The wrong result that the report describes.
@@ -155,14 +155,14 @@ impl Recurrence {
 }
 
 /// The finding of a failing case, under the cause that it was saved for, or else under its title.
-fn finding_under_saved_cause(case: &Case, findings: &Findings, detail: String) -> Finding {
+fn finding_under_saved_cause(case: &Case, findings: &Findings, detail: String) -> FailureGroup {
     let found = case.found();
     let finding = if let Some(found) = &found
         && let Some(cause) = found.causes.first()
     {
-        Finding::new(found.tier, cause.clone(), detail)
+        FailureGroup::new(found.tier, cause.clone(), detail)
     } else {
-        Finding::new(tier(case, findings), case.title.clone(), detail)
+        FailureGroup::new(tier(case, findings), case.title.clone(), detail)
     };
     // Prefer the title of a shrunk case, because it names what triggers the failure.
     let heading = match found {
@@ -170,7 +170,7 @@ fn finding_under_saved_cause(case: &Case, findings: &Findings, detail: String) -
         Some(found) => found.heading,
         None => None,
     };
-    Finding {
+    FailureGroup {
         clause: case.clause().to_owned(),
         heading,
         ..finding
@@ -179,7 +179,7 @@ fn finding_under_saved_cause(case: &Case, findings: &Findings, detail: String) -
 
 impl Explorer {
     /// Runs saved cases. A failure is reported under the cause that the case was saved for, or else under its title.
-    pub async fn replay(&self, cases: &[Case], summary: &mut Summary) {
+    pub async fn replay(&self, cases: &[Case], summary: &mut RecoverySummary) {
         self.replay_noting(cases, summary, None).await;
     }
 
@@ -187,7 +187,7 @@ impl Explorer {
     pub async fn replay_noting(
         &self,
         cases: &[Case],
-        summary: &mut Summary,
+        summary: &mut RecoverySummary,
         drafts: Option<&Drafts>,
     ) {
         if let Err(unreachable) = self.replay_each(cases, summary, drafts).await {
@@ -199,7 +199,7 @@ impl Explorer {
     async fn replay_each(
         &self,
         cases: &[Case],
-        summary: &mut Summary,
+        summary: &mut RecoverySummary,
         drafts: Option<&Drafts>,
     ) -> Result<(), TargetLost> {
         let programs = Vec::from_iter(cases.iter().map(|it| it.program().clone()));
@@ -245,7 +245,7 @@ impl Explorer {
         case: &Case,
         findings: &Findings,
         detail: String,
-        summary: &mut Summary,
+        summary: &mut RecoverySummary,
         drafts: Option<&Drafts>,
     ) -> ReplayOutcome {
         summary.count_saved_failure(case, findings);

@@ -8,7 +8,7 @@ use lookback_machine::{Feature, Script};
 use serde_json::json;
 
 use crate::draw::Planned;
-use crate::judge::recovery::Summary;
+use crate::judge::recovery::RecoverySummary;
 use crate::run::Explorer;
 use crate::settings::Settings;
 
@@ -46,7 +46,7 @@ async fn a_program_that_the_model_fails_too_is_no_finding_and_asks_for_a_report(
     let execution = executions.unwrap().remove(0);
     assert!(execution.run.failure.is_some());
 
-    let mut summary = Summary::default();
+    let mut summary = RecoverySummary::default();
     explorer.record(&mut summary, &execution);
     assert!(summary.findings.is_empty(), "{summary}");
     let asks_for_report = |it: &String| it.contains("please report it with the seed 4711");

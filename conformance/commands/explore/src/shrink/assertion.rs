@@ -20,19 +20,19 @@ use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
 use lookback_in_process::model::Model;
 use lookback_protocol::wire::Operation;
-use lookback_reproduce::{Failure, case_text, on_model};
+use lookback_reproduce::{TrackedFailure, case_text, on_model};
 use lookback_traffic::program::ProgramStep;
 use serde_json::{Value, json};
 
-use super::Shrunk;
+use super::ShrunkItemProgram;
 use super::case_file::{call_step, with_case_prefix};
 use super::parallel_scan::ParallelScan;
 use super::pattern::{Response, expectation, is_about_item_list};
-use crate::judge::items::Pair;
-use crate::judge::items::difference::{Cause, Kind, body};
-use crate::judge::items::execute::Difference;
+use crate::judge::items::ServicePair;
+use crate::judge::items::difference::{DifferenceKind, ItemCause, body};
+use crate::judge::items::execute::DifferingStep;
 use crate::judge::items::steps::{creation, is_write, read_backs};
-use crate::run::side::{Outcome, Side, operation_of};
+use crate::run::side::{CallOutcome, Side, operation_of};
 
 /// How long an eventually consistent read may lag, in seconds.
 const LAG_S: u32 = 5;
@@ -46,7 +46,7 @@ pub(crate) enum Gaps {
     Omitted,
 }
 
-impl Pair {
+impl ServicePair {
     /// Runs a case on the target.
     pub(crate) async fn run_case(&self, case: &Program) -> Option<CaseResult> {
         static NUMBER: AtomicUsize = AtomicUsize::new(0);
@@ -63,7 +63,11 @@ impl Pair {
 
 /// The text of a case that passes on the model and fails on the target. `None` if running the case does not give those two results, or if
 /// there is a *doubt*: a known reason why a service may differ from the model in this way. `command` is cited as the case's source.
-pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Option<String> {
+pub async fn asserting_case(
+    pair: &ServicePair,
+    shrunk: &ShrunkItemProgram,
+    command: &str,
+) -> Option<String> {
     let difference = &shrunk.difference;
     if difference.cause.doubt(&difference.request).is_some() {
         return None;
@@ -75,11 +79,11 @@ pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Opti
 /// A case that passes on the model and fails on the target, with that failure. Unlike [`asserting_case`], this does not ask whether a
 /// doubt excuses the difference.
 pub(crate) async fn failing_case(
-    pair: &Pair,
-    shrunk: &Shrunk,
+    pair: &ServicePair,
+    shrunk: &ShrunkItemProgram,
     command: &str,
     gaps: Gaps,
-) -> Option<(Case, Failure)> {
+) -> Option<(Case, TrackedFailure)> {
     let difference = &shrunk.difference;
     let cause = &difference.cause;
     let CaseSteps { setup, checks } = CaseSteps::of(shrunk, gaps).await?;
@@ -107,16 +111,16 @@ pub(crate) async fn failing_case(
 }
 
 /// The most informative failure in the steps from `first_check` on.
-fn failure_of_checks(findings: &Findings, first_check: usize) -> Option<Failure> {
-    let mut failures = Failure::all_of(findings);
+fn failure_of_checks(findings: &Findings, first_check: usize) -> Option<TrackedFailure> {
+    let mut failures = TrackedFailure::all_of(findings);
     failures.retain(|it| it.finding().step.index >= Some(first_check));
     // A wrong `Count` says less than the wrong item that usually comes with it, so it is taken last.
-    let is_of_count = |failure: &Failure| failure.finding().pointer() == Some("/Count");
+    let is_of_count = |failure: &TrackedFailure| failure.finding().pointer() == Some("/Count");
     failures.into_iter().min_by_key(is_of_count)
 }
 
 /// The clause that a case for this difference cites.
-fn clause_of(difference: &Difference) -> Option<&'static str> {
+fn clause_of(difference: &DifferingStep) -> Option<&'static str> {
     let rule = difference.cause.rule(&difference.request)?;
     // The rule is the id of either a clause (a stated rule of DynamoDB) or a recorded response of AWS. Only a clause is cited.
     knowledge::clause(rule).map(|_| rule)
@@ -132,7 +136,7 @@ struct CaseSteps {
 
 impl CaseSteps {
     /// Runs the program on the model, to learn what each step has to expect.
-    async fn of(shrunk: &Shrunk, gaps: Gaps) -> Option<Self> {
+    async fn of(shrunk: &ShrunkItemProgram, gaps: Gaps) -> Option<Self> {
         // A wrongly stored item shows only when it is read after the last step. Any other difference shows in that step itself.
         let added_reads = match shrunk.program.steps.last() {
             Some(last) if shrunk.difference.cause.is_of_stored_item() => read_backs(last),
@@ -168,10 +172,10 @@ impl CaseSteps {
 /// Creates the tables of a program, and sends its steps and then `added_reads`. Returns each request with its outcome.
 async fn run_on(
     model: &Side,
-    shrunk: &Shrunk,
+    shrunk: &ShrunkItemProgram,
     added_reads: &[ProgramStep],
     gaps: Gaps,
-) -> Vec<(ProgramStep, Outcome)> {
+) -> Vec<(ProgramStep, CallOutcome)> {
     let program = &shrunk.program;
     let mut calls = Vec::new();
     for step in program.tables.iter().map(creation) {
@@ -192,7 +196,7 @@ async fn run_on(
 }
 
 /// The steps for a call before the difference, with its `outcome` on the model. A call that cannot have caused it gets none.
-fn setup_steps(step: &ProgramStep, outcome: &Outcome) -> Vec<Value> {
+fn setup_steps(step: &ProgramStep, outcome: &CallOutcome) -> Vec<Value> {
     let mut call = call_step(step);
     let operation = operation_of(step);
     let writes_items = matches!(
@@ -252,14 +256,14 @@ fn wait_for_indexes(table: &Value) -> Value {
 
 /// The steps that send a request, and assert the model's `response`.
 fn checking_steps(
-    shrunk: &Shrunk,
+    shrunk: &ShrunkItemProgram,
     step: &ProgramStep,
     response: &Response<'_>,
 ) -> Option<Vec<Value>> {
     let cause = &shrunk.difference.cause;
     // Each service divides the items of a parallel Scan among the segments in its own way. So check the items in a Scan without segments
     // (`scan.whole`), and then that the counts of the segments add up.
-    if cause.kind == Kind::Body
+    if cause.kind == DifferenceKind::Body
         && let Some(scan) = ParallelScan::of(step)
     {
         let mut steps = checking_steps(shrunk, &scan.whole, response)?;
@@ -301,10 +305,10 @@ fn checking_steps(
 }
 
 /// The step that sends the request of a check, still without an expectation.
-fn request_step(step: &ProgramStep, cause: &Cause) -> Value {
+fn request_step(step: &ProgramStep, cause: &ItemCause) -> Value {
     let mut check = call_step(step);
     check.unset("observe");
-    if !check.has("pages") || cause.kind != Kind::Body {
+    if !check.has("pages") || cause.kind != DifferenceKind::Body {
         return check;
     }
     // A `pages` step follows a read through all its pages, and collects nothing but the items. It is needed only if the items differ, and a
@@ -319,7 +323,7 @@ fn request_step(step: &ProgramStep, cause: &Cause) -> Value {
 }
 
 /// Whether one response to a read may be stale or incomplete, whatever the request asks for.
-fn may_need_retry(shrunk: &Shrunk, step: &ProgramStep) -> bool {
+fn may_need_retry(shrunk: &ShrunkItemProgram, step: &ProgramStep) -> bool {
     // A batch may leave keys unprocessed.
     if operation_of(step) == Some(Operation::BatchGetItem) {
         return true;

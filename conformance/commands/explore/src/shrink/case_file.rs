@@ -11,14 +11,14 @@ use lookback_cases::knowledge::rule_of_operation;
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Map, Value, json};
 
-use super::Shrunk;
+use super::ShrunkItemProgram;
 
 /// The names by which the requests of an item program refer to its tables, as `${t}` and `${u}`. It has at most two.
 const TABLE_VARIABLES: [&str; 2] = ["t", "u"];
 
 /// The JSON text of the case file. `command` is the command line that found the difference.
-pub fn text(shrunk: &Shrunk, target: &str, command: &str) -> String {
-    let Shrunk {
+pub fn text(shrunk: &ShrunkItemProgram, target: &str, command: &str) -> String {
+    let ShrunkItemProgram {
         program,
         difference,
         ..
@@ -134,7 +134,7 @@ fn text_with_case_prefix(text: &str) -> String {
 }
 
 /// A file name: the target, the operation and a hash of the class of the difference.
-pub fn name(target: &str, shrunk: &Shrunk) -> String {
+pub fn name(target: &str, shrunk: &ShrunkItemProgram) -> String {
     let cause = &shrunk.difference.cause;
     let description = format!("{cause:?}");
     format!(

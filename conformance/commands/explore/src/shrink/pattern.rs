@@ -1,7 +1,7 @@
 //! Builds the expectation of a step (docs/cases.md) from the reference model's response. It asserts only the part in which the service's
 //! response has differed, so that the case does not fail for unrelated reasons. `shrink::assertion` calls this.
 //!
-//! A [`Cause`] has the kind of a difference and its path in the response, in which `*` stands for any element. For example:
+//! A [`ItemCause`] has the kind of a difference and its path in the response, in which `*` stands for any element. For example:
 //!
 //! | the model's response | the path | the expected `body` |
 //! | --- | --- | --- |
@@ -16,8 +16,8 @@ use lookback_cases::json::{Json as _, elements};
 use lookback_protocol::wire::Operation;
 use serde_json::{Value, json};
 
-use super::Shrunk;
-use crate::judge::items::difference::{Cause, Kind};
+use super::ShrunkItemProgram;
+use crate::judge::items::difference::{DifferenceKind, ItemCause};
 use crate::judge::items::normalise::{INDEX_ORDER, index_sort_key};
 
 /// The reference model's response to a request.
@@ -29,13 +29,13 @@ pub(super) struct Response<'a> {
 
 /// Whether the difference is in the items of a Query or Scan, or in their order. The comparison of responses reports the order of an
 /// index under a made-up field, `INDEX_ORDER`.
-pub(super) fn is_about_item_list(cause: &Cause) -> bool {
+pub(super) fn is_about_item_list(cause: &ItemCause) -> bool {
     matches!(cause.outermost_member(), "Items" | INDEX_ORDER)
 }
 
 /// The expectation of the step `check`. `None` if the difference is in a message, and the model's response has none.
 pub(super) fn expectation(
-    shrunk: &Shrunk,
+    shrunk: &ShrunkItemProgram,
     check: &Value,
     response: &Response<'_>,
 ) -> Option<Value> {
@@ -45,10 +45,13 @@ pub(super) fn expectation(
         expectation.set("error", error);
     }
     match shrunk.difference.cause.kind {
-        Kind::Message => expectation.set("message", message_regex(body)?),
-        Kind::Body => expect_body(&mut expectation, shrunk, check, body),
+        DifferenceKind::Message => expectation.set("message", message_regex(body)?),
+        DifferenceKind::Body => expect_body(&mut expectation, shrunk, check, body),
         // The error, or the lack of one, is all that has differed.
-        Kind::Accepted | Kind::Refused | Kind::Error | Kind::Unanswered => {}
+        DifferenceKind::Accepted
+        | DifferenceKind::Refused
+        | DifferenceKind::Error
+        | DifferenceKind::Unanswered => {}
     }
     Some(expectation)
 }
@@ -62,7 +65,7 @@ fn message_regex(body: &Value) -> Option<String> {
 }
 
 /// Adds to `expectation` the part of the model's `body` that has differed.
-fn expect_body(expectation: &mut Value, shrunk: &Shrunk, check: &Value, body: &Value) {
+fn expect_body(expectation: &mut Value, shrunk: &ShrunkItemProgram, check: &Value, body: &Value) {
     let cause = &shrunk.difference.cause;
     let path: Vec<&str> = cause.at.split('/').skip(1).collect();
     if path == ["Count"] && body.has("Items") {
@@ -90,7 +93,7 @@ fn expect_body(expectation: &mut Value, shrunk: &Shrunk, check: &Value, body: &V
 
 /// The pattern for the items of a Query or Scan. A Scan has no defined order. A Query of an index is ordered only by the index's sort
 /// key, so an assertion about that order lists only the sort keys.
-fn items_pattern(shrunk: &Shrunk, check: &Value, body: &Value) -> Value {
+fn items_pattern(shrunk: &ShrunkItemProgram, check: &Value, body: &Value) -> Value {
     let cause = &shrunk.difference.cause;
     let items = body.at("Items");
     if cause.outermost_member() == INDEX_ORDER
@@ -123,7 +126,7 @@ const ANY_CHILD: &str = "*";
 const DEEPER: &str = "..";
 
 /// The pattern for the part of `value` at `path`, which is what remains of the path of `cause`.
-fn pattern_at(value: &Value, path: &[&str], cause: &Cause) -> Value {
+fn pattern_at(value: &Value, path: &[&str], cause: &ItemCause) -> Value {
     if value.is_null() {
         // The model has nothing here, so assert that the service has nothing either: no value matches this pattern.
         return json!({ "$not": { "$any": true } });
@@ -164,7 +167,7 @@ fn pattern_at(value: &Value, path: &[&str], cause: &Cause) -> Value {
 
 /// The pattern for the field `Responses`. TransactGetItems returns a list in the order of its request, whereas BatchGetItem returns an
 /// object with the items of each table in any order.
-fn responses_pattern(responses: &Value, cause: &Cause) -> Value {
+fn responses_pattern(responses: &Value, cause: &ItemCause) -> Value {
     match responses {
         Value::Array(list) => list
             .iter()

@@ -8,7 +8,7 @@ const MESSAGE_WORDS: usize = 14;
 
 /// Regressions with an equal cause are one entry of the report.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Cause {
+pub enum DefectCause {
     /// A valid request of any operation is rejected with these words.
     Message(String),
     /// An invalid request of any operation is accepted, which the other build rejects with these words.
@@ -30,7 +30,7 @@ fn gist(message: &str) -> Option<String> {
     Some(String::from_iter(plain.take(MESSAGE_WORDS))).filter(|it| !it.is_empty())
 }
 
-impl Cause {
+impl DefectCause {
     /// `lost_check` is the message with which the other build rejects an invalid request that this one accepts.
     pub fn of(finding: &Finding, lost_check: Option<&str>, title: String, clause: &str) -> Self {
         let message = finding.got.reply().and_then(|it| it.message.as_deref());

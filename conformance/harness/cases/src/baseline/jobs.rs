@@ -4,12 +4,12 @@
 
 use std::collections::BTreeMap;
 
-use lookback_gate::baseline::table::{Loss, Row};
+use lookback_gate::baseline::table::{BaselineRow, Loss};
 
-use super::results::Checked;
-use super::{CheckId, Defect};
+use super::results::CheckedResult;
+use super::{CheckId, RunDefect};
 use crate::finding::{Got, Tier};
-use crate::verdict::trail::Job;
+use crate::verdict::trail::TrailJob;
 
 /// Where the description of a job counts its items.
 const ITEM_COUNTS: [&str; 2] = [
@@ -17,14 +17,14 @@ const ITEM_COUNTS: [&str; 2] = [
     "/ExportDescription/ItemCount",
 ];
 
-fn wrong_count(checked: &Checked<Defect>) -> Option<&Defect> {
+fn wrong_count(checked: &CheckedResult<RunDefect>) -> Option<&RunDefect> {
     let is_count = |pointer: &str| ITEM_COUNTS.contains(&pointer);
     let mut defects = checked.defects().into_iter();
     defects.find(|it| it.finding.pointer().is_some_and(is_count))
 }
 
 /// Notes in each result of a job what the job has lost. Its own count tells that only if its items are not compared.
-pub(super) fn note_loss(job: &Job, checks: &mut BTreeMap<CheckId, Checked<Defect>>) {
+pub(super) fn note_loss(job: &TrailJob, checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>) {
     let steps = Vec::from_iter(job.steps.iter().map(CheckId::of_step));
     let losses = steps.iter().filter_map(|id| checks.get(id)).map(|checked| {
         let counted = match wrong_count(checked).filter(|_| !job.is_compared) {
@@ -40,7 +40,7 @@ pub(super) fn note_loss(job: &Job, checks: &mut BTreeMap<CheckId, Checked<Defect
             checked.loss_of_job = loss;
             // A job that has done nothing has its other counts right by luck.
             if let Some(defect) = wrong_count(checked).filter(|_| loss == Loss::All).cloned() {
-                checked.add(Vec::new(), Row::Field, Tier::Behaviour, defect);
+                checked.add(Vec::new(), BaselineRow::Field, Tier::Behaviour, defect);
             }
         });
     }

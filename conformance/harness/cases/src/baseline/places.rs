@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use lookback_gate::baseline::table::{Address, Damage, Row};
+use lookback_gate::baseline::table::{Address, BaselineRow, Damage};
 use serde_json::Value;
 
-use super::{Checked, Defect};
+use super::{CheckedResult, RunDefect};
 use crate::finding::{Finding, Got, Place, ReadBy, Reply, StepKind, Tier, Wanted, mask_volatile};
-use crate::verdict::trail::Exchange;
+use crate::verdict::trail::TrailExchange;
 
 pub(super) const ITEMS: &str = "items";
 pub(super) const FORMAT: &str = "format";
@@ -41,20 +41,20 @@ pub fn is_selective(request: &str) -> bool {
 
 /// Adds each place at which a finding is wrong. `exchange` is that of its step.
 pub(super) fn add(
-    checked: &mut Checked<Defect>,
+    checked: &mut CheckedResult<RunDefect>,
     finding: &Arc<Finding>,
     tier: Tier,
-    exchange: Option<&Exchange>,
+    exchange: Option<&TrailExchange>,
     is_incidental: bool,
 ) {
-    let defect = |part| Defect {
+    let defect = |part| RunDefect {
         finding: finding.clone(),
         part,
     };
     let is_result_set = is_of_result_set(finding, exchange);
     let of_item = |depth, damage| match is_result_set {
-        true => Row::ResultSet,
-        false => Row::Item { depth, damage },
+        true => BaselineRow::ResultSet,
+        false => BaselineRow::Item { depth, damage },
     };
     for (position, part) in finding.parts.iter().enumerate() {
         let mut address = Vec::from_iter(part.key.iter().chain(&part.within).cloned());
@@ -74,14 +74,14 @@ pub(super) fn add(
     let address = address(finding);
     let element = address.iter().position(|it| it == ELEMENT);
     let row = match address.get(FIELD_POSITION).map(String::as_str) {
-        Some("Count") if !exchange.is_none_or(counts_its_items) => Row::Field,
-        Some("LastEvaluatedKey") => Row::Derived,
+        Some("Count") if !exchange.is_none_or(counts_its_items) => BaselineRow::Field,
+        Some("LastEvaluatedKey") => BaselineRow::Derived,
         _ if tier == Tier::Data && finding.got != Got::OtherFormat => {
             // The number of a wrong element says nothing about which one it is.
             let damage = element.map_or(Damage::Changed, |_| Damage::Other);
             of_item(element.unwrap_or(FIELD_POSITION) + 1, damage)
         }
-        _ => Row::Field,
+        _ => BaselineRow::Field,
     };
     // Each wrong element is a place of its own, unless timing decides how often it is seen.
     let is_numbered = element.is_some() && !is_incidental;
@@ -102,7 +102,7 @@ fn numbered(address: &[String], number: usize) -> Address {
 }
 
 /// Whatever read shows the loss of a path, those are items that a recovery had to bring back.
-fn is_of_result_set(finding: &Finding, exchange: Option<&Exchange>) -> bool {
+fn is_of_result_set(finding: &Finding, exchange: Option<&TrailExchange>) -> bool {
     match (&finding.place, &finding.step.kind) {
         _ if finding.recovery_path().is_some() => false,
         (Place::Read(read), _) => matches!(read.by, ReadBy::Query | ReadBy::ParallelScan),
@@ -114,7 +114,7 @@ fn is_of_result_set(finding: &Finding, exchange: Option<&Exchange>) -> bool {
 }
 
 /// Whether Count only repeats what the result set shows, as far as that is known.
-fn counts_its_items(exchange: &Exchange) -> bool {
+fn counts_its_items(exchange: &TrailExchange) -> bool {
     exchange.json().is_none_or(|body| {
         let items = body.get("Items").and_then(Value::as_array);
         items.is_some_and(|it| body.get("Count") == Some(&it.len().into()))

@@ -5,51 +5,51 @@
 
 use std::collections::BTreeMap;
 
-use lookback_gate::baseline::{Badness, Standing, table};
+use lookback_gate::baseline::{Badness, BaselineStanding, table};
 
 use crate::finding::{Aspect, Tier};
-use crate::verdict::trail::{Calls, CheckId, Subject};
+use crate::verdict::trail::{CheckId, CheckSubject, SentRequests};
 
-pub type Checked<D> = table::Checked<Tier, D>;
+pub type CheckedResult<D> = table::Checked<Tier, D>;
 
 /// The results of one run.
 #[derive(Clone, Debug)]
-pub struct Results<D> {
-    pub checks: BTreeMap<CheckId, Checked<D>>,
+pub struct CheckResults<D> {
+    pub checks: BTreeMap<CheckId, CheckedResult<D>>,
     /// What the run has left out of its requests, because the service rejects it.
     pub(super) omitted: Vec<&'static str>,
-    pub(super) calls: Calls,
+    pub(super) calls: SentRequests,
 }
 
-impl<D> Default for Results<D> {
+impl<D> Default for CheckResults<D> {
     fn default() -> Self {
         Self {
             checks: BTreeMap::new(),
             omitted: Vec::new(),
-            calls: Calls::default(),
+            calls: SentRequests::default(),
         }
     }
 }
 
 /// A result that is wrong in places where that of another run is not.
 #[derive(Debug)]
-pub struct Difference<'a, D> {
+pub struct WorseResult<'a, D> {
     pub id: &'a CheckId,
     /// `Worse`, `Different` or `NewlyVisible`.
-    pub standing: Standing,
+    pub standing: BaselineStanding,
     /// That of the first defect.
     pub tier: Tier,
     /// The defects at those places, the most severe first. There is at least one.
     pub defects: Vec<&'a D>,
     /// The other run's result, if it has one.
-    pub other: Option<&'a Checked<D>>,
+    pub other: Option<&'a CheckedResult<D>>,
 }
 
-impl<D> Results<D> {
+impl<D> CheckResults<D> {
     /// The same results, with another description of each defect.
-    pub fn map<E>(&self, describe: impl Fn(&D) -> E) -> Results<E> {
+    pub fn map<E>(&self, describe: impl Fn(&D) -> E) -> CheckResults<E> {
         let checks = self.checks.iter();
-        Results {
+        CheckResults {
             checks: checks
                 .map(|(id, it)| (id.clone(), it.map(&describe)))
                 .collect(),
@@ -65,7 +65,7 @@ impl<D> Results<D> {
     }
 
     /// This run's result of the check that `other` has made, if it has done the same work.
-    fn result<'a>(&'a self, id: &CheckId, other: &Self) -> Option<&'a Checked<D>> {
+    fn result<'a>(&'a self, id: &CheckId, other: &Self) -> Option<&'a CheckedResult<D>> {
         let is_same_work = self.omitted == other.omitted || id.position.is_empty();
         if !is_same_work {
             return None;
@@ -78,10 +78,10 @@ impl<D> Results<D> {
             return None;
         }
         let has_same_responses = match &id.subject {
-            Subject::Calls(operation) => self.calls.cover(&other.calls, operation),
+            CheckSubject::Calls(operation) => self.calls.cover(&other.calls, operation),
             _ => true,
         };
-        has_same_responses.then_some(const { &Checked::RIGHT })
+        has_same_responses.then_some(const { &CheckedResult::RIGHT })
     }
 
     /// Whether both runs have a result of this check.
@@ -91,16 +91,16 @@ impl<D> Results<D> {
 
     /// What this run gets wrong and `other` does not, in this tier or a more severe one. With the sides exchanged, what is
     /// worse has got better.
-    pub fn differences<'a>(&'a self, other: &'a Self, tier: Tier) -> Vec<Difference<'a, D>> {
+    pub fn differences<'a>(&'a self, other: &'a Self, tier: Tier) -> Vec<WorseResult<'a, D>> {
         let wrong = self.checks.iter().filter(|(_, it)| it.is_wrong());
         let differences = wrong.filter_map(|(id, own)| {
             let other = other.result(id, self);
             // What a request has destroyed is looked at only where it was not rejected.
-            if other.is_none() && matches!(id.subject, Subject::Read(_, Aspect::Aftermath)) {
+            if other.is_none() && matches!(id.subject, CheckSubject::Read(_, Aspect::Aftermath)) {
                 return None;
             }
             let (standing, tier, defects) = own.beside(other, tier)?;
-            Some(Difference {
+            Some(WorseResult {
                 id,
                 standing,
                 tier,
@@ -112,9 +112,9 @@ impl<D> Results<D> {
     }
 
     /// The differences that are worse.
-    pub fn worse_than<'a>(&'a self, other: &'a Self, tier: Tier) -> Vec<Difference<'a, D>> {
+    pub fn worse_than<'a>(&'a self, other: &'a Self, tier: Tier) -> Vec<WorseResult<'a, D>> {
         let mut differences = self.differences(other, tier);
-        differences.retain(|it| it.standing == Standing::Worse);
+        differences.retain(|it| it.standing == BaselineStanding::Worse);
         differences
     }
 

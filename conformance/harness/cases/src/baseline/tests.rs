@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use lookback_client::{Answer, RawAnswer};
-use lookback_gate::baseline::Standing;
+use lookback_gate::baseline::BaselineStanding;
 use serde_json::{Value, json};
 
 use super::*;
@@ -12,12 +12,12 @@ use crate::equality::key_text;
 use crate::finding::{Blamed, Findings, Got, RecoveryPath, StepId, StepKind, Wanted};
 use crate::judge::response;
 use crate::verdict::Trail;
-use crate::verdict::trail::Job;
+use crate::verdict::trail::TrailJob;
 
 const BACKUP: Blamed = Blamed::Path(RecoveryPath::Backup);
 
 /// A run with these steps, each with its findings. `edit` changes its trail.
-fn run_of(steps: Vec<(StepKind, Vec<Finding>)>, edit: impl FnOnce(&mut Trail)) -> Examined {
+fn run_of(steps: Vec<(StepKind, Vec<Finding>)>, edit: impl FnOnce(&mut Trail)) -> CheckedRun {
     let (mut trail, mut all) = (Trail::default(), Vec::new());
     for (index, (kind, findings)) in steps.into_iter().enumerate() {
         let step = StepId {
@@ -33,14 +33,14 @@ fn run_of(steps: Vec<(StepKind, Vec<Finding>)>, edit: impl FnOnce(&mut Trail)) -
     edit(&mut trail);
     let failure = Some(Findings(all)).filter(|it| !it.0.is_empty());
     let verdict = failure.as_ref().map_or(Verdict::Pass, |_| Verdict::Fail);
-    Examined::new(CaseResult {
+    CheckedRun::new(CaseResult {
         failure,
         trail,
         ..CaseResult::new("own/a", verdict, None)
     })
 }
 
-fn run(kind: StepKind, findings: Vec<Finding>) -> Examined {
+fn run(kind: StepKind, findings: Vec<Finding>) -> CheckedRun {
     run_of(vec![(kind, findings)], |_| {})
 }
 
@@ -51,11 +51,11 @@ fn items(found: &str, blamed: Blamed) -> (StepKind, Vec<Finding>) {
 }
 
 /// A read of a table that has to hold `a1 b1 c1`.
-fn read(found: &str, blamed: Blamed) -> Examined {
+fn read(found: &str, blamed: Blamed) -> CheckedRun {
     run_of(vec![items(found, blamed)], |_| {})
 }
 
-fn call(expectation: &Value, status: u16, body: &Value) -> Examined {
+fn call(expectation: &Value, status: u16, body: &Value) -> CheckedRun {
     let (kind, findings) = response_of(expectation, status, body);
     run(kind, findings)
 }
@@ -75,11 +75,11 @@ fn response_of(expectation: &Value, status: u16, body: &Value) -> (StepKind, Vec
     (StepKind::Call("GetItem".to_owned()), findings)
 }
 
-fn is_worse(baseline: &Examined, change: &Examined) -> bool {
-    standings(baseline, change).contains(&Standing::Worse)
+fn is_worse(baseline: &CheckedRun, change: &CheckedRun) -> bool {
+    standings(baseline, change).contains(&BaselineStanding::Worse)
 }
 
-fn standings(baseline: &Examined, change: &Examined) -> Vec<Standing> {
+fn standings(baseline: &CheckedRun, change: &CheckedRun) -> Vec<BaselineStanding> {
     let differences = change.results.differences(&baseline.results, Tier::Wording);
     differences.iter().map(|it| it.standing).collect()
 }
@@ -117,7 +117,7 @@ fn items_are_compared_attribute_by_attribute() {
 fn other_wrong_items_are_reported_and_blame_plays_no_part() {
     assert_eq!(
         standings(&read("a1 b1 c1 d1", BACKUP), &read("a1 b1 c1 e1", BACKUP)),
-        [Standing::Different]
+        [BaselineStanding::Different]
     );
     let passes_on = read("a1 b1 c2", Blamed::LiveTable);
     assert_eq!(standings(&passes_on, &read("a1 b1 c3", BACKUP)), []);
@@ -137,7 +137,10 @@ fn what_the_baseline_has_not_checked_is_not_right() {
         it.omitted_indexes.push("local-indexes")
     });
     for baseline in [unreached, withdrawn, without_indexes] {
-        assert_eq!(standings(&baseline, &change), [Standing::NewlyVisible]);
+        assert_eq!(
+            standings(&baseline, &change),
+            [BaselineStanding::NewlyVisible]
+        );
     }
     let with_rejected_write = run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
         let key = key_text(&json!({ "pk": { "S": "c" } }));
@@ -165,11 +168,11 @@ fn a_relation_holds_only_in_responses_that_the_baseline_has_got() {
     };
     assert_eq!(
         standings(&run(true, false), &run(true, true)),
-        [Standing::Worse]
+        [BaselineStanding::Worse]
     );
     assert_eq!(
         standings(&run(false, false), &run(true, true)),
-        [Standing::NewlyVisible]
+        [BaselineStanding::NewlyVisible]
     );
 }
 
@@ -184,9 +187,9 @@ fn a_job_that_completes_without_its_items_is_no_better_than_one_that_fails() {
             trail
                 .blocking_steps
                 .extend(found.is_none().then(|| "steps/0".to_owned()));
-            trail.jobs.push(Job {
+            trail.jobs.push(TrailJob {
                 steps: positions,
-                ..Job::default()
+                ..TrailJob::default()
             });
         })
     };
@@ -216,10 +219,10 @@ fn a_job_that_admits_its_loss_is_no_worse_than_one_that_completes_with_it() {
         ];
         run_of(steps, |trail| {
             let steps = vec!["steps/0".to_owned(), "steps/1".to_owned()];
-            trail.jobs.push(Job {
+            trail.jobs.push(TrailJob {
                 steps,
                 is_compared: true,
-                ..Job::default()
+                ..TrailJob::default()
             });
         })
     };

@@ -12,12 +12,12 @@ use crate::json::Json;
 use crate::judge::wrong::{ComparedItems, FoundItem};
 use crate::program::{Action, Program};
 use crate::transcript::writes::KeyEffect;
-use crate::transcript::{Source, State, Transcript};
+use crate::transcript::{CopySource, State, Transcript};
 
 /// The items or records that an earlier step has read from a copy or an export.
 pub struct EarlierRead<'t> {
     label: String,
-    source: &'t Source,
+    source: &'t CopySource,
     list: Vec<Value>,
 }
 
@@ -63,7 +63,7 @@ fn item<'t>(transcript: &'t Transcript, state: State, key: &Value) -> Option<Opt
 }
 
 /// Whether a key held what its last write had asked for, in every state that an export may be of.
-fn is_right(transcript: &Transcript, source: &Source, key: &Value) -> bool {
+fn is_right(transcript: &Transcript, source: &CopySource, key: &Value) -> bool {
     let mut states = source.states.iter().chain(&source.since);
     let is_right_in = |state: &State| match (
         transcript.effect(*state, key),

@@ -11,7 +11,7 @@ use crate::case::Case;
 use crate::corpus::{Corpus, Strength};
 use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepKind, Tier, Wanted};
 use crate::knowledge::{self, Weight, rule_of_files, rule_of_loss};
-use crate::stored::entry::Entry;
+use crate::stored::entry::KnownFinding;
 
 /// The clause by which reads return what was written.
 const LIVE_READS_CLAUSE: &str = "ITEM-024";
@@ -68,7 +68,7 @@ impl CaseEvidence {
     ///
     /// Such a clause says which items are right, and not which requests must be accepted. The guarantee of a path is about its
     /// table: which indexes a copy has is for the case's own evidence to say.
-    pub fn stronger_clause(&self, wrong: &Entry) -> Option<(Strength, &str)> {
+    pub fn stronger_clause(&self, wrong: &KnownFinding) -> Option<(Strength, &str)> {
         let is_of_index = wrong.step.kind == StepKind::Items { reads_index: true };
         if wrong.kind == Kind::NotReturned || (is_of_index && wrong.is_failed_read) {
             return None;
@@ -104,7 +104,7 @@ impl CaseEvidence {
             if it.blamed.is_live_table() {
                 return self.live_reads.map(|it| (it, LIVE_READS_CLAUSE));
             }
-            self.stronger_clause(Entry::all_of(it).first()?)
+            self.stronger_clause(KnownFinding::all_of(it).first()?)
         });
         of_wrong_items.or_else(|| self.clause_of_loss(failure?))
     }
@@ -227,7 +227,7 @@ mod tests {
         let case_evidence = CaseEvidence::of(crate::corpus::shared().unwrap(), &case);
         assert_eq!(
             case_evidence
-                .stronger_clause(&Entry::read(
+                .stronger_clause(&KnownFinding::read(
                     "data | steps/1 items of t (backup) | /Items/missing"
                 ))
                 .unwrap()

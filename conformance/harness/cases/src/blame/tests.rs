@@ -12,9 +12,9 @@ use super::trace::{BlamedRead, blames};
 use super::*;
 use crate::finding::Blamed::{LiveTable, MisansweredWrite, Path, Step as Own, Unjudged};
 use crate::judge::listed::{ListedItems, compare_records};
-use crate::transcript::Items;
+use crate::transcript::KnownItems;
 use crate::transcript::control::Control;
-use crate::transcript::evidence::Evidence;
+use crate::transcript::evidence::TableEvidence;
 use crate::transcript::readings::Lack;
 
 fn items(text: &str) -> Vec<Value> {
@@ -55,7 +55,7 @@ impl Run {
             .put("t", written)
     }
 
-    fn note(mut self, evidence: Evidence) -> Self {
+    fn note(mut self, evidence: TableEvidence) -> Self {
         self.0.follow(&StepId::default(), &evidence);
         self
     }
@@ -76,17 +76,17 @@ impl Run {
             ..RawAnswer::default()
         });
         let request = Request::of(operation, &input);
-        self = self.note(Evidence::Held);
+        self = self.note(TableEvidence::Held);
         for state in self.0.states_ended_by(&request) {
-            self = self.note(Evidence::Ended(
+            self = self.note(TableEvidence::Ended(
                 state,
                 input["at_s"].as_f64().or(Some(10.0)),
                 false,
             ));
         }
         self.note(match operation {
-            "PutItem" => Evidence::Wrote(request.into(), true),
-            _ => Evidence::Answered((request, answer).into(), None),
+            "PutItem" => TableEvidence::Wrote(request.into(), true),
+            _ => TableEvidence::Answered((request, answer).into(), None),
         })
     }
 
@@ -99,12 +99,12 @@ impl Run {
 
     fn shows(self, name: &str, text: &str) -> Self {
         let state = self.0.state_of(name).unwrap();
-        self.note(Evidence::Read(state, control(text)))
+        self.note(TableEvidence::Read(state, control(text)))
     }
 
     fn twin_shows(self, name: &str, text: &str) -> Self {
         let twin = self.0.twin_of(self.0.state_of(name).unwrap());
-        self.note(Evidence::ReadTwin(twin, control(text)))
+        self.note(TableEvidence::ReadTwin(twin, control(text)))
     }
 
     /// Backs a table up between these readings, and restores it.
@@ -125,7 +125,7 @@ impl Run {
         let input = json!({ "TableName": name, "TimeToLiveSpecification": specification });
         let run = self.shows(name, before).call("UpdateTimeToLive", input);
         let state = run.0.state_of(name).unwrap();
-        run.note(Evidence::Ended(state, None, true))
+        run.note(TableEvidence::Ended(state, None, true))
     }
 
     /// Deletes `t` with recovery on, and gets this listing of its SYSTEM backups since then.
@@ -145,8 +145,8 @@ impl Run {
             json!({ "TableCreationParameters": table("i") }),
         );
         let state = self.0.fresh_import("i").unwrap();
-        let items = Items::Listed(items(expected));
-        self.note(Evidence::Imported(state, items.into()))
+        let items = KnownItems::Listed(items(expected));
+        self.note(TableEvidence::Imported(state, items.into()))
     }
 
     fn blames(&self, name: &str, expected: &str, found: &str) -> Result<Vec<Blamed>, Lack> {
@@ -155,7 +155,7 @@ impl Run {
         } else {
             BlamedRead::Table(name)
         };
-        let items = Items::Listed(items(expected));
+        let items = KnownItems::Listed(items(expected));
         blames(&self.0, subject, &compared(expected, found), Some(&items))
     }
 }
@@ -337,7 +337,9 @@ fn a_twin_whose_writes_are_wrong_explains_no_lost_import() {
 fn a_rejected_write_explains_only_its_own_item() {
     let last = json!({ "TableName": "t", "Item": items("c1")[0] });
     let blames = Run::with("a1 b1 c1")
-        .note(Evidence::Misanswered(Request::of("PutItem", &last).into()))
+        .note(TableEvidence::Misanswered(
+            Request::of("PutItem", &last).into(),
+        ))
         .copy(["t", "c"], ["a1"; 2])
         .blames("c", "a1 b1 c1", "a1");
     assert_eq!(blames.unwrap(), [LiveTable, MisansweredWrite]);

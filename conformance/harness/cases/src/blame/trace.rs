@@ -13,7 +13,7 @@ use crate::judge::wrong::{ComparedItems, FoundItem, Wrong, fails_alike};
 use crate::transcript::control::Control;
 use crate::transcript::readings::Lack;
 use crate::transcript::writes::KeyEffect;
-use crate::transcript::{Items, Source, State, Transcript};
+use crate::transcript::{CopySource, KnownItems, State, Transcript};
 
 /// What a step has read.
 #[derive(Clone, Copy, Debug)]
@@ -29,7 +29,7 @@ pub fn blames(
     transcript: &Transcript,
     subject: BlamedRead<'_>,
     compared: &ComparedItems,
-    expected: Option<&Items>,
+    expected: Option<&KnownItems>,
 ) -> Result<Vec<Blamed>, Lack> {
     let (state, source) = match subject {
         BlamedRead::Table(name) => {
@@ -69,7 +69,7 @@ pub fn blames(
     blames.collect()
 }
 
-fn is_upload(source: &Source) -> bool {
+fn is_upload(source: &CopySource) -> bool {
     source.path == RecoveryPath::Import && source.states.is_empty()
 }
 
@@ -111,7 +111,7 @@ impl<'a> ItemSymptom<'a> {
 
 struct Tracer<'t> {
     transcript: &'t Transcript,
-    expected: Option<&'t Items>,
+    expected: Option<&'t KnownItems>,
     /// The result of [`Self::nearest`] for each list of states.
     nearest: BTreeMap<&'t [State], Option<(State, &'t Control)>>,
 }
@@ -201,7 +201,7 @@ impl<'t> Tracer<'t> {
     /// Whose fault it is that a full export, or the table `copy`, has brought a symptom from its source.
     fn source(
         &mut self,
-        source: &'t Source,
+        source: &'t CopySource,
         copy: Option<State>,
         symptom: ItemSymptom<'_>,
     ) -> Result<Blamed, Lack> {
@@ -229,7 +229,7 @@ impl<'t> Tracer<'t> {
 
     fn nearest_source(
         &mut self,
-        source: &Source,
+        source: &CopySource,
         states: &'t [State],
         copy: Option<State>,
         symptom: ItemSymptom<'_>,
@@ -255,7 +255,7 @@ impl<'t> Tracer<'t> {
     }
 
     /// Whose fault a wrong record of an incremental export is.
-    fn record(&mut self, source: &'t Source, wrong: &Wrong) -> Result<Blamed, Lack> {
+    fn record(&mut self, source: &'t CopySource, wrong: &Wrong) -> Result<Blamed, Lack> {
         let start = self.nearest(source.since.as_slice())?;
         let end = self.nearest(&source.states)?;
         let live =
@@ -307,7 +307,7 @@ impl<'t> Tracer<'t> {
     /// The blame for a symptom of a path, given whether the control of its source `state` shows it too.
     fn passed_on(
         &mut self,
-        source: &Source,
+        source: &CopySource,
         is_shown: Option<bool>,
         state: State,
         symptom: ItemSymptom<'_>,
@@ -387,7 +387,7 @@ impl<'t> Tracer<'t> {
         let expected = self
             .expected
             .filter(|_| states.len() > 1)
-            .map(Items::to_vec);
+            .map(KnownItems::to_vec);
         let distance = |control: &Control| expected.as_ref().map(|it| control.distance(it));
         let controls: Option<Vec<_>> = controls.into_iter().collect();
         let nearest = controls.and_then(|it| it.into_iter().min_by_key(|(_, it)| distance(it)));

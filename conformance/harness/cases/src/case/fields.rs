@@ -12,7 +12,7 @@ use super::found::{FOUND, Found};
 use super::walk::{Problem, deserialize_at, steps_at};
 use super::{Case, DETOURS, TableSpec, fixed};
 use crate::json::Json;
-use crate::program::{Action, Kind, Program};
+use crate::program::{Action, Program, ProgramKind};
 
 /// A test of one behaviour: a title, the clauses that it checks, and the steps.
 #[derive(Deserialize, JsonSchema)]
@@ -69,7 +69,7 @@ pub(super) struct CaseFields {
 /// The case that a file stands for, once its generators are expanded. Only its types are checked.
 pub(super) fn case_of(id: String, source: Value) -> Result<Case, Problem> {
     let fields = read_fields(&source)?;
-    let kind = Kind::of_id(&id);
+    let kind = ProgramKind::of_id(&id);
     let mut program = Program {
         id,
         kind,

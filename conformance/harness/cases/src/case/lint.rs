@@ -13,14 +13,14 @@ use crate::program::Action;
 
 /// A lint warning.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding {
+pub struct LintWarning {
     /// The id of the affected case, clause or record.
     pub about: String,
     /// What is wrong and what to do.
     pub text: String,
 }
 
-impl Finding {
+impl LintWarning {
     fn new(about: &str, text: String) -> Self {
         Self {
             about: about.to_owned(),
@@ -30,10 +30,10 @@ impl Finding {
 }
 
 /// Finds citations of unknown clauses or records, attribute values without a type, and table names that clean-up would miss.
-pub fn cases(corpus: &Corpus) -> Vec<Finding> {
+pub fn cases(corpus: &Corpus) -> Vec<LintWarning> {
     let mut findings = Vec::new();
     for case in &corpus.cases {
-        let mut report = |text: String| findings.push(Finding::new(&case.id, text));
+        let mut report = |text: String| findings.push(LintWarning::new(&case.id, text));
         if case.clauses.is_empty() && !case.id.starts_with(super::OWN) {
             let text = "cites no clause; a case of the catalogue needs the id of one from corpus/clauses in `clauses`";
             report(text.to_owned());
@@ -63,7 +63,7 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
 }
 
 /// Finds observable clauses that have neither a case nor a stated exemption, in the groups marked as fully covered.
-pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
+pub fn open_clauses(corpus: &Corpus) -> Vec<LintWarning> {
     let cited = BTreeSet::from_iter(corpus.cases.iter().flat_map(|it| &it.clauses));
     let open = corpus.clauses.values().filter(|it| {
         corpus.complete.contains(&it.group)
@@ -72,18 +72,18 @@ pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
             && !cited.contains(&it.id)
     });
     let text = |statement| format!("has no case and no reason why: {statement}");
-    open.map(|it| Finding::new(&it.id, text(&it.statement)))
+    open.map(|it| LintWarning::new(&it.id, text(&it.statement)))
         .collect()
 }
 
 /// Finds records (observations of DynamoDB) that no case cites and whose `later` field does not explain why.
-pub fn uncited_records(corpus: &Corpus) -> Vec<Finding> {
+pub fn uncited_records(corpus: &Corpus) -> Vec<LintWarning> {
     let cited = BTreeSet::from_iter(corpus.cases.iter().flat_map(|it| &it.records));
     corpus
         .records
         .values()
         .filter(|record| record.later.is_none() && !cited.contains(&record.id))
-        .map(|record| Finding::new(&record.id, format!("is cited by no case: {}", record.fact)))
+        .map(|record| LintWarning::new(&record.id, format!("is cited by no case: {}", record.fact)))
         .collect()
 }
 

@@ -14,7 +14,7 @@ pub fn open_clauses(corpus: &Corpus) -> String {
         return "every observable clause of the complete groups has a case, or a reason why not\n"
             .to_owned();
     }
-    let line = |it: &lint::Finding| format!("{} {}\n", it.about, it.text);
+    let line = |it: &lint::LintWarning| format!("{} {}\n", it.about, it.text);
     findings.iter().map(line).collect()
 }
 

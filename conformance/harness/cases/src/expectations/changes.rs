@@ -4,7 +4,7 @@ use super::Standing;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::known::{Entry, KnownDifferences};
+use super::known::{KnownDifferences, KnownFinding};
 use crate::finding::{Finding, Findings, Kind, Place, Tier};
 use crate::verdict::Verdict;
 
@@ -56,16 +56,16 @@ impl KnownDifferences {
             finding.early_end_verdict() == Some(Verdict::Indeterminate)
                 || finding.is_missed_status()
         });
-        let is_in_scope = |entry: &Entry| match entry.tier {
+        let is_in_scope = |entry: &KnownFinding| match entry.tier {
             Some(entry_tier) => entry_tier <= tier,
             None => early_end.is_none() && (tier > Tier::Data || entry.kind == Kind::NotCompared),
         };
         let first_unseen = self.first_unseen_step();
-        let was_unseen = |entry: &Entry| {
+        let was_unseen = |entry: &KnownFinding| {
             entry.tier != Some(Tier::Data)
                 && first_unseen.is_some_and(|first| entry.step.index.is_none_or(|it| it >= first))
         };
-        let new: Vec<&Entry> = found
+        let new: Vec<&KnownFinding> = found
             .not_covered_by(self)
             .filter(|it| is_in_scope(it))
             .filter(|entry| !was_unseen(entry) && !self.is_excused(entry, &findings))
@@ -75,8 +75,8 @@ impl KnownDifferences {
             if new.is_empty() || !findings.contains(&finding) {
                 continue;
             }
-            let own = Entry::all_of(finding);
-            let is_own = |entry: &Entry| own.iter().any(|it| it.is_same(entry));
+            let own = KnownFinding::all_of(finding);
+            let is_own = |entry: &KnownFinding| own.iter().any(|it| it.is_same(entry));
             if let Some(entry) = new.iter().find(|it| is_own(it)) {
                 let counts = self.counts(entry, &findings);
                 changes.push(Change::New { position, counts });
@@ -104,7 +104,7 @@ impl KnownDifferences {
     }
 
     /// For a new difference in the data: how many there were at its place, and how many there are.
-    fn counts(&self, entry: &Entry, findings: &[&Finding]) -> Option<CountsAtPlace> {
+    fn counts(&self, entry: &KnownFinding, findings: &[&Finding]) -> Option<CountsAtPlace> {
         if entry.tier != Some(Tier::Data)
             || entry.kind == Kind::NotReturned
             || !matches!(entry.place, Place::Member(_) | Place::Read(_))
@@ -113,7 +113,7 @@ impl KnownDifferences {
         }
         let counts = findings.iter().flat_map(|finding| {
             let is_counted = entry.recovery_path().is_none() || finding.blamed == entry.blamed;
-            let own = Entry::all_of(finding).into_iter();
+            let own = KnownFinding::all_of(finding).into_iter();
             let here = own.filter(move |it| is_counted && it.has_place_of(entry));
             here.map(|_| finding.kind.count())
         });
@@ -128,7 +128,7 @@ impl KnownDifferences {
 
     /// Whether a difference in a response body, which has no entry of its own, is no change of the service. Differences in data
     /// are never excused.
-    fn is_excused(&self, entry: &Entry, findings: &[&Finding]) -> bool {
+    fn is_excused(&self, entry: &KnownFinding, findings: &[&Finding]) -> bool {
         if !entry.is_in_body() {
             return false;
         }

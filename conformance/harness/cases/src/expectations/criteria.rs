@@ -190,12 +190,12 @@ mod tests {
 
     use super::*;
     use crate::expectations::{Expectations, Expected};
-    use crate::stored::CaseRun;
+    use crate::stored::StoredResult;
 
     const ID: &str = "restore/all-items";
 
     /// A failure with HTTP 500 in one step and, if `wrong_items` describes them, wrong items in another.
-    fn failed_run(wrong_items: Option<&str>) -> CaseRun {
+    fn failed_run(wrong_items: Option<&str>) -> StoredResult {
         let mut differences =
             vec![json!({ "at": "(status)", "expected": "HTTP 200", "got": "HTTP 500" })];
         differences.extend(wrong_items.map(
@@ -206,7 +206,7 @@ mod tests {
         serde_json::from_value(run).unwrap()
     }
 
-    fn is_rerun(corpus: &Corpus, expectations: Option<Expectations>, run: &CaseRun) -> bool {
+    fn is_rerun(corpus: &Corpus, expectations: Option<Expectations>, run: &StoredResult) -> bool {
         let rules = Rules {
             expectations,
             ..Rules::default()

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use crate::finding::{
     Blamed, EXACT_COUNT_MAX, Finding, Findings, Kind, Mismatch, StepKind, Tier, mask_volatile,
 };
-pub use crate::stored::entry::Entry;
+pub use crate::stored::entry::KnownFinding;
 use crate::verdict::Verdict;
 use crate::verdict::reason::{Reason, ReasonKind};
 use crate::words::plain_names;
@@ -24,7 +24,7 @@ use crate::words::plain_names;
 /// How one case is known to fail: each entry, by its text in a file, with its maximum count.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(from = "CountsByText", into = "CountsByText")]
-pub struct KnownDifferences(BTreeMap<String, (Entry, u64)>);
+pub struct KnownDifferences(BTreeMap<String, (KnownFinding, u64)>);
 
 type CountsByText = BTreeMap<String, u64>;
 
@@ -32,7 +32,7 @@ impl From<CountsByText> for KnownDifferences {
     fn from(written: CountsByText) -> Self {
         let entries = written.into_iter();
         Self(BTreeMap::from_iter(entries.map(|(text, count)| {
-            let entry = Entry::read(&text);
+            let entry = KnownFinding::read(&text);
             (text, (entry, count))
         })))
     }
@@ -52,7 +52,7 @@ impl PartialEq for KnownDifferences {
 
 impl Eq for KnownDifferences {}
 
-impl Entry {
+impl KnownFinding {
     /// Whether a field of a response differs that holds no items.
     pub(super) fn is_in_body(&self) -> bool {
         self.tier > Some(Tier::Data) && self.pointer.starts_with('/')
@@ -115,7 +115,7 @@ impl KnownDifferences {
             let field = finding.pointer().filter(|it| !it.is_empty());
             let is_further_element =
                 is_call && field.is_some_and(|it| seen.insert((finding.step.name(), it)));
-            for entry in Entry::all_of(finding) {
+            for entry in KnownFinding::all_of(finding) {
                 let (_, count) = entries.entry(entry.text()).or_insert((entry, 0_u64));
                 *count = match finding.tier() {
                     Some(Tier::Data) => count.saturating_add(finding.kind.count()),
@@ -126,7 +126,7 @@ impl KnownDifferences {
         Self(entries)
     }
 
-    pub fn entries(&self) -> impl Iterator<Item = &Entry> + Clone {
+    pub fn entries(&self) -> impl Iterator<Item = &KnownFinding> + Clone {
         self.0.values().map(|(entry, _)| entry)
     }
 
@@ -137,19 +137,19 @@ impl KnownDifferences {
     }
 
     /// The sum of the counts of some entries; `None` if there is no such entry.
-    fn sum(&self, counts: impl Fn(&Entry) -> bool) -> Option<u64> {
+    fn sum(&self, counts: impl Fn(&KnownFinding) -> bool) -> Option<u64> {
         let counted = self.0.values().filter(|(it, _)| counts(it));
         counted.map(|(_, count)| *count).reduce(u64::saturating_add)
     }
 
     /// The count of an entry, whoever is blamed.
-    fn count(&self, entry: &Entry) -> Option<u64> {
+    fn count(&self, entry: &KnownFinding) -> Option<u64> {
         self.sum(|it| it.is_like(entry))
     }
 
     /// How many differences the place of a found entry is known to have with its blame, and whether that is rounded up.
-    pub(super) fn count_at_place_of(&self, entry: &Entry) -> (u64, bool) {
-        let is_here = |it: &Entry| it.has_place_of(entry) && it.allows_blame_of(entry);
+    pub(super) fn count_at_place_of(&self, entry: &KnownFinding) -> (u64, bool) {
+        let is_here = |it: &KnownFinding| it.has_place_of(entry) && it.allows_blame_of(entry);
         let mut entries = self.0.values();
         let is_rounded = entries.any(|(it, count)| is_here(it) && it.is_rounded(*count));
         (self.sum(is_here).unwrap_or(0), is_rounded)
@@ -157,7 +157,7 @@ impl KnownDifferences {
 
     /// Whether a finding has an entry.
     pub(super) fn has(&self, finding: &Finding) -> bool {
-        let entries = Entry::all_of(finding);
+        let entries = KnownFinding::all_of(finding);
         entries.iter().all(|it| self.count(it).is_some())
     }
 
@@ -165,7 +165,7 @@ impl KnownDifferences {
     pub(super) fn data_entries_missing_from<'a>(
         &'a self,
         found: &'a Self,
-    ) -> impl Iterator<Item = &'a Entry> {
+    ) -> impl Iterator<Item = &'a KnownFinding> {
         let entries = self.0.values();
         entries
             .filter(|(it, count)| found.count(it).is_none() && !it.is_rounded(*count))
@@ -174,7 +174,7 @@ impl KnownDifferences {
     }
 
     /// The entries of `self` that `known` lacks, has with a smaller count, or blames on another than their path.
-    pub fn not_covered_by<'a>(&'a self, known: &'a Self) -> impl Iterator<Item = &'a Entry> {
+    pub fn not_covered_by<'a>(&'a self, known: &'a Self) -> impl Iterator<Item = &'a KnownFinding> {
         let new = self.0.values().filter(|(entry, count)| {
             known.count(entry) < self.count(entry)
                 || known.sum(|it| it.is_like(entry) && it.allows_blame_of(entry)) < Some(*count)
@@ -203,7 +203,8 @@ impl KnownDifferences {
     /// Whether `reason` says that the run's time limit ended a poll early, at a step that is known to fail.
     pub(crate) fn explains_timeout(&self, reason: &Reason) -> bool {
         let text = plain_names(&mask_volatile(reason));
-        let is_step_in_reason = |entry: &Entry| text.contains(&plain_names(&entry.step_name));
+        let is_step_in_reason =
+            |entry: &KnownFinding| text.contains(&plain_names(&entry.step_name));
         reason.kind == ReasonKind::RunTimeLimit && self.entries().any(is_step_in_reason)
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-pub(super) use crate::knowledge::table::{Class, Presence, Row, Section};
+pub(super) use crate::knowledge::table::{FieldClass, KnowledgeRow, Presence, Section};
 use crate::knowledge::table::{Root, TABLE, Topic};
 
 /// The operations that respond with the description of a table that they create, change or delete.

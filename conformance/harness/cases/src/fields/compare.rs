@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 
-use super::Source;
-use super::classes::{Class, Row, Section};
+use super::VariableSource;
+use super::classes::{FieldClass, KnowledgeRow, Section};
 use super::description::Described;
 use super::position::{Part, Position};
 use super::report::{How, Wrong};
@@ -18,7 +18,7 @@ const ORDERED_LIST: &str = "HeaderList";
 
 /// The call whose response is compared.
 #[derive(Clone, Copy)]
-pub(super) struct Call<'c> {
+pub(super) struct DescribedCall<'c> {
     pub operation: &'c str,
     /// What titles call it: the operation, or the name of a file.
     pub name: &'c str,
@@ -32,7 +32,7 @@ pub(super) struct Call<'c> {
     pub line_count: Option<&'c Value>,
 }
 
-impl<'c> Call<'c> {
+impl<'c> DescribedCall<'c> {
     pub fn new(operation: &'c str, input: &'c Value, step: usize, now_s: f64) -> Self {
         Self {
             operation,
@@ -52,18 +52,18 @@ impl<'c> Call<'c> {
 }
 
 /// The comparison of one description by one section of the table.
-pub(super) struct Walk<'w> {
+pub(super) struct DescriptionWalk<'w> {
     pub memory: &'w mut Memory,
-    pub call: Call<'w>,
+    pub call: DescribedCall<'w>,
     pub section: &'static Section,
     pub described: Described<'w>,
     pub position: Position,
     /// The variables in the selectors of `position`.
-    pub variables: Vec<(String, Source)>,
+    pub variables: Vec<(String, VariableSource)>,
     pub found: &'w mut Vec<Finding>,
 }
 
-impl Walk<'_> {
+impl DescriptionWalk<'_> {
     /// Does some work one part further down.
     pub fn within<T>(&mut self, part: Part, work: impl FnOnce(&mut Self) -> T) -> T {
         self.position.parts.push(part);
@@ -73,7 +73,7 @@ impl Walk<'_> {
     }
 
     /// The row of the current field, or of the nearest structure around it.
-    pub fn row(&self) -> Option<&'static Row> {
+    pub fn row(&self) -> Option<&'static KnowledgeRow> {
         self.section.row(&self.position.path())
     }
 
@@ -130,7 +130,9 @@ impl Walk<'_> {
     /// Whether the current field is not compared at all.
     fn is_open(&self) -> bool {
         let is_unknown_to_model = self.call.open.contains(&self.position.name().as_str());
-        let is_open = |row: &Row| row.class == Class::Undocumented || self.is_too_early_for(row);
+        let is_open = |row: &KnowledgeRow| {
+            row.class == FieldClass::Undocumented || self.is_too_early_for(row)
+        };
         is_unknown_to_model || self.row().is_some_and(is_open)
     }
 }

@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::classes::sections_of;
-use super::compare::Call;
+use super::compare::DescribedCall;
 use super::report::finding;
-use super::{Assertion, Comparison, Differences, Shadow};
+use super::{Assertion, Differences, FieldComparison, Shadow};
 use crate::finding::{Finding, Got};
 use crate::json::Json;
 use crate::run::observe::env::Env;
@@ -98,7 +98,7 @@ impl Shadow {
         step: usize,
         arn: &str,
         document: &Value,
-    ) -> Vec<Comparison> {
+    ) -> Vec<FieldComparison> {
         let of_model = self.compare_with_model(env, step, arn, document).await;
         let mut all = vec![Ok(of_objects(step, document))];
         all.extend(of_model.unwrap_or_else(|why| vec![Err(why)]));
@@ -126,9 +126,9 @@ impl Shadow {
         let (model, summary) = &self.export_of_model(&input).await.ok_or(UnknownToModel)?;
         let shown = document.get("description").ok_or(UnusableResponse)?;
         let (line_count, mut found) = (document.pointer("/sums/data"), Vec::new());
-        let call = Call {
+        let call = DescribedCall {
             line_count,
-            ..Call::new("DescribeExport", &input, step, self.note_time(env).await?)
+            ..DescribedCall::new("DescribeExport", &input, step, self.note_time(env).await?)
         };
         let counts = [model, shown].map(
             |it| json!({ "ItemCount": it.get("ItemCount").unwrap_or(line_count.unwrap_or(it)) }),

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::Shadow;
-use super::compare::Walk;
+use super::compare::DescriptionWalk;
 use super::report::Wrong;
 use super::values::{LAG_S, TEST_LATENCY_S, TOLERANCE_S, clock_before};
 use crate::json::Json;
@@ -67,7 +67,7 @@ impl Shadow {
     }
 }
 
-impl Walk<'_> {
+impl DescriptionWalk<'_> {
     /// Compares BackupExpiryDateTime. A service may date the backup some time after DeleteTable.
     pub(super) fn compare_expiries(&mut self, model: &Value, shown: &Value) -> Option<Wrong> {
         let created_s = model.as_f64()? - RETENTION_S;

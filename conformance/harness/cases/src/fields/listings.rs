@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::classes::{Class, Row, Section, sections_of};
-use super::compare::Call;
+use super::classes::{FieldClass, KnowledgeRow, Section, sections_of};
+use super::compare::DescribedCall;
 use super::description::{arn_of, description, is_pending, status_of};
 use super::position::Part;
 use super::report::{How, Wrong};
@@ -20,10 +20,10 @@ const LIMITS: [&str; 3] = ["Limit", "MaxResults", "PageSize"];
 
 /// One page of ListBackups, ListExports or ListImports, as the service has returned it.
 struct Page<'p> {
-    call: Call<'p>,
+    call: DescribedCall<'p>,
     section: &'static Section,
     /// The row of the list of entries.
-    row: &'static Row,
+    row: &'static KnowledgeRow,
     entries: &'p [Value],
     /// The field of an entry that has its ARN.
     arn_field: &'static str,
@@ -35,9 +35,12 @@ struct Page<'p> {
 }
 
 impl<'p> Page<'p> {
-    fn of(call: Call<'p>, response: &'p Value) -> Option<Self> {
+    fn of(call: DescribedCall<'p>, response: &'p Value) -> Option<Self> {
         let (section, _) = sections_of(call.operation).next()?;
-        let row = section.rows.iter().find(|it| it.class == Class::Entries)?;
+        let row = section
+            .rows
+            .iter()
+            .find(|it| it.class == FieldClass::Entries)?;
         let (arn_field, size_clause) = match section.subject {
             "backup" => ("BackupArn", "LIST-BACKUPS-012"),
             "export" => ("ExportArn", "EXPORT-API-013"),
@@ -138,7 +141,7 @@ impl Shadow {
 
     pub(super) async fn compare_listing(
         &mut self,
-        call: Call<'_>,
+        call: DescribedCall<'_>,
         response: &Value,
     ) -> Differences {
         let page = &Page::of(call, response).ok_or(UnknownToModel)?;

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::classes::{Class, Presence, Row};
-use super::compare::Walk;
+use super::classes::{FieldClass, KnowledgeRow, Presence};
+use super::compare::DescriptionWalk;
 use super::position::Part;
 use super::report::{How, Wrong};
 use crate::knowledge::changes::says_nothing;
@@ -16,9 +16,9 @@ enum Holder {
     Service,
 }
 
-impl Walk<'_> {
+impl DescriptionWalk<'_> {
     /// Whether a row waits for a status that the two do not both show yet.
-    pub(super) fn is_too_early_for(&self, row: &Row) -> bool {
+    pub(super) fn is_too_early_for(&self, row: &KnowledgeRow) -> bool {
         match row.presence {
             Presence::Settled => !self.described.has_ended,
             Presence::Staged => !self.described.has_same_status,
@@ -43,9 +43,12 @@ impl Walk<'_> {
             return self.report(row, How::Extra, wrong, Some(shown));
         }
         // The service may have the field. Some classes say what it can be, without a value of the model.
-        let is_bounded = |row: &&Row| {
+        let is_bounded = |row: &&KnowledgeRow| {
             let has_own_row = row.path == self.position.path();
-            let has_bounds = matches!(row.class, Class::Statistic | Class::Past | Class::Text);
+            let has_bounds = matches!(
+                row.class,
+                FieldClass::Statistic | FieldClass::Past | FieldClass::Text
+            );
             has_own_row && has_bounds && !shown.is_object()
         };
         if let Some(row) = self.row().filter(is_bounded)
@@ -57,7 +60,7 @@ impl Walk<'_> {
     }
 
     /// The row by which both sides need the current field, or a field inside it. Only `holder` has it, with this value.
-    fn demanding_row(&mut self, value: &Value, holder: Holder) -> Option<&'static Row> {
+    fn demanding_row(&mut self, value: &Value, holder: Holder) -> Option<&'static KnowledgeRow> {
         if self.counts_as_absent(value, holder) {
             return None;
         }
@@ -81,7 +84,7 @@ impl Walk<'_> {
         is_empty || is_default_billing || self.call.open.contains(&name.as_str())
     }
 
-    fn is_demanded(&self, row: &Row, value: &Value, holder: Holder) -> bool {
+    fn is_demanded(&self, row: &KnowledgeRow, value: &Value, holder: Holder) -> bool {
         if holder == Holder::Service {
             // The row of a structure does not say that the model has all of its parts.
             let is_of_outer_structure = row.path != self.position.path();

@@ -6,12 +6,12 @@ use lookback_checker::relations::SOURCE_CLAUSE;
 use lookback_client::Request;
 use serde_json::{Value, json};
 
-use super::compare::Call;
+use super::compare::DescribedCall;
 use super::description::{description, is_pending, source_table, status_of};
 use super::{Assertion, Differences, Shadow};
 use crate::finding::Finding;
 use crate::json::{Json, body_of};
-use crate::knowledge::{self, Deviation};
+use crate::knowledge::{self, MemberDeviation};
 use crate::run::Answer;
 use crate::run::observe::env::Env;
 use crate::verdict::trail::NotCompared::{self, *};
@@ -62,7 +62,7 @@ impl Shadow {
         }
         self.settle().await;
         let now_s = self.note_time(env).await?;
-        let call = Call::new(operation, input, step, now_s);
+        let call = DescribedCall::new(operation, input, step, now_s);
         let took_s = self.started.map_or(0.0, |it| it.elapsed().as_secs_f64());
         self.memory.latency_s = self.memory.latency_s.max(took_s);
         // The model's clock is at the request, because it is the lower bound of a time.
@@ -97,7 +97,7 @@ impl Shadow {
     /// Compares two successful responses.
     fn compare_description(
         &mut self,
-        call: Call<'_>,
+        call: DescribedCall<'_>,
         model: &mut Value,
         shown: &Value,
     ) -> Differences {
@@ -119,7 +119,7 @@ impl Shadow {
             }
         }
         open.extend(undetermined_fields(model, shown));
-        let call = Call {
+        let call = DescribedCall {
             open: &open,
             ..call
         };
@@ -153,7 +153,7 @@ fn undetermined_fields(model: &Value, shown: &Value) -> Vec<&'static str> {
 }
 
 /// A backup or a job that has ended can be described for as long as the model can.
-fn rejection(call: Call<'_>, answer: &Answer) -> Option<Finding> {
+fn rejection(call: DescribedCall<'_>, answer: &Answer) -> Option<Finding> {
     let clause = match call.operation {
         "DescribeBackup" => "BACKUP-DESCRIBE-010",
         "DescribeExport" => "SURVIVAL-009",
@@ -182,7 +182,7 @@ fn rejection(call: Call<'_>, answer: &Answer) -> Option<Finding> {
 fn fit_to_copy(finding: &mut Finding, is_imported: bool) {
     // The rows that were compared cite rules about restores. An imported table follows those of any other table.
     let pointer = finding.pointer().unwrap_or_default();
-    let ruling = knowledge::ruling_of_member("DescribeTable", pointer, Deviation::Value);
+    let ruling = knowledge::ruling_of_member("DescribeTable", pointer, MemberDeviation::Value);
     let rule_of_imported = ruling.rule().unwrap_or(SOURCE_CLAUSE);
     let Some(assertion) = finding.assertion.as_mut().map(Arc::make_mut) else {
         return;

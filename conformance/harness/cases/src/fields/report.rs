@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::classes::{Class, Row};
-use super::compare::Walk;
-use super::{Assertion, Source};
+use super::classes::{FieldClass, KnowledgeRow};
+use super::compare::DescriptionWalk;
+use super::{Assertion, VariableSource};
 use crate::finding::{Finding, Got, Wanted};
 use crate::knowledge::changes::changes_of;
 
@@ -45,7 +45,7 @@ pub(super) struct Wrong {
     pub pattern: Value,
     /// What the model has where the pattern asks for that.
     pub value: Value,
-    pub variables: Vec<(String, Source)>,
+    pub variables: Vec<(String, VariableSource)>,
     /// In place of that of its row.
     pub clause: Option<&'static str>,
 }
@@ -68,15 +68,15 @@ impl Wrong {
         }
     }
 
-    pub fn with(mut self, name: &str, source: Source) -> Self {
+    pub fn with(mut self, name: &str, source: VariableSource) -> Self {
         self.variables.push((name.to_owned(), source));
         self
     }
 }
 
-impl Walk<'_> {
+impl DescriptionWalk<'_> {
     /// Adds a finding about the current field, where the service has `shown` this.
-    pub fn report(&mut self, row: &Row, how: How, wrong: Wrong, shown: Option<&Value>) {
+    pub fn report(&mut self, row: &KnowledgeRow, how: How, wrong: Wrong, shown: Option<&Value>) {
         let is_of_restore_to_time = self.call.operation == "RestoreTableToPointInTime"
             && self.position.member() == "RestoreSummary";
         let clause = match is_of_restore_to_time {
@@ -91,7 +91,7 @@ impl Walk<'_> {
             value: wrong.value,
             may_follow_loss: matches!(
                 row.class,
-                Class::Count | Class::Lines | Class::Entries | Class::Write
+                FieldClass::Count | FieldClass::Lines | FieldClass::Entries | FieldClass::Write
             ),
             variables: [self.variables.clone(), wrong.variables].concat(),
             ..self.assertion(how, pattern)
@@ -144,10 +144,10 @@ impl Walk<'_> {
     }
 
     /// The pattern for a response that has `wanted` at the current position.
-    fn pattern_for(&self, row: &Row, wanted: Value, shown: Option<&Value>) -> Value {
+    fn pattern_for(&self, row: &KnowledgeRow, wanted: Value, shown: Option<&Value>) -> Value {
         let of_root = self.position.pattern_of_root(wanted);
         // A pattern cannot read the times of a manifest, so the document has them in seconds too.
-        let is_time = matches!(row.class, Class::Time | Class::Near);
+        let is_time = matches!(row.class, FieldClass::Time | FieldClass::Near);
         if is_time && shown.is_some() && self.position.root == [SUMMARY] {
             return json!({ TIMES_OF_SUMMARY: of_root });
         }
@@ -160,10 +160,16 @@ impl Walk<'_> {
     }
 
     /// The pattern for a response that is not wrong in the way that this one is. Unlike `wanted`, it accepts every state of a change.
-    fn pattern_against(&self, row: &Row, how: How, wanted: Value, shown: Option<&Value>) -> Value {
+    fn pattern_against(
+        &self,
+        row: &KnowledgeRow,
+        how: How,
+        wanted: Value,
+        shown: Option<&Value>,
+    ) -> Value {
         let flaw = match (how, shown) {
             (How::WrongElements, Some(selectors)) => json!({ "$unordered": selectors }),
-            (How::Wrong, Some(value)) if row.class == Class::Equal => self.template(value),
+            (How::Wrong, Some(value)) if row.class == FieldClass::Equal => self.template(value),
             (_, Some(_)) => json!({ "$all": [{ "$any": true }, { "$not": wanted }] }),
             (_, None) => json!({ "$not": wanted }),
         };

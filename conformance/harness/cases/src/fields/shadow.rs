@@ -16,12 +16,12 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::classes::{Section, sections_of};
-use super::compare::{Call, Walk};
+use super::compare::{DescribedCall, DescriptionWalk};
 use super::description::{Described, changed_table, description};
 use super::position::Position;
 use super::values::Memory;
-use super::writes::Writes;
-use super::{Comparison, Differences};
+use super::writes::KeyWrites;
+use super::{Differences, FieldComparison};
 use crate::finding::Finding;
 use crate::json::body_of;
 use crate::run::Answer;
@@ -49,7 +49,7 @@ pub struct Shadow {
     /// What an import may read, by bucket and key, until the model needs it.
     objects: BTreeMap<(String, String), Vec<u8>>,
     pub(super) memory: Memory,
-    pub(super) writes: Writes,
+    pub(super) writes: KeyWrites,
     unsettled: Option<Unsettled>,
     pub(super) started: Option<Instant>,
     pub(super) stale_tables: BTreeSet<String>,
@@ -79,7 +79,7 @@ impl Shadow {
         is_wanted.then(|| {
             Box::new(Self {
                 memory: Memory::of_case(prefix),
-                writes: Writes::of(env.program),
+                writes: KeyWrites::of(env.program),
                 started: Some(Instant::now()),
                 ..Self::default()
             })
@@ -137,7 +137,7 @@ impl Shadow {
         step: usize,
         request: &Request,
         answer: &Answer,
-    ) -> Vec<Comparison> {
+    ) -> Vec<FieldComparison> {
         let has_fields = sections_of(&request.operation).next().is_some();
         let mut all = match Access::of(&request.operation) {
             _ if request.caller != Caller::Own => Vec::new(),
@@ -161,24 +161,24 @@ impl Shadow {
         all.into_iter().map(|it| self.conclude(it)).collect()
     }
 
-    pub(super) fn conclude(&mut self, differences: Differences) -> Comparison {
+    pub(super) fn conclude(&mut self, differences: Differences) -> FieldComparison {
         let mut found = match differences {
-            Ok(found) if found.is_empty() => return Comparison::Equal,
+            Ok(found) if found.is_empty() => return FieldComparison::Equal,
             Ok(found) => found,
-            Err(why) => return Comparison::NotMade(why),
+            Err(why) => return FieldComparison::NotMade(why),
         };
         found.retain(|finding| {
             let is_repeated = self.flaws.iter().any(|it| it.is_repeated_by(finding));
             let mut titles = finding.assertion.iter().map(|it| it.title.clone());
             !is_repeated && titles.any(|it| self.reported.insert(it))
         });
-        Comparison::Different(found)
+        FieldComparison::Different(found)
     }
 
     /// Compares the responses of the model and the service by the sections about their operation.
     pub(super) fn compare_responses(
         &mut self,
-        call: Call<'_>,
+        call: DescribedCall<'_>,
         responses: [&Value; 2],
     ) -> Vec<Finding> {
         let [model, shown] = responses.map(description);
@@ -197,13 +197,13 @@ impl Shadow {
     /// Begins to compare a part of two descriptions of one subject.
     pub(super) fn walk<'w>(
         &'w mut self,
-        call: Call<'w>,
+        call: DescribedCall<'w>,
         section: &'static Section,
         root: &[&str],
         [model, shown]: [&'w Value; 2],
         found: &'w mut Vec<Finding>,
-    ) -> Walk<'w> {
-        Walk {
+    ) -> DescriptionWalk<'w> {
+        DescriptionWalk {
             memory: &mut self.memory,
             call,
             section,

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::classes::{Class, Row};
-use super::compare::Walk;
+use super::classes::{FieldClass, KnowledgeRow};
+use super::compare::DescriptionWalk;
 use super::description::is_pending;
 use super::lifetimes::Lifetimes;
 use super::report::Wrong;
-use super::{FROM_MODEL, Source};
+use super::{FROM_MODEL, VariableSource};
 use crate::json::elements;
 
 /// A service may round a time to seconds, and its clock is known to about two.
@@ -21,9 +21,9 @@ pub(super) const TEST_LATENCY_S: f64 = 60.0;
 
 /// A value that the service has shown, or that a request has given.
 #[derive(Clone)]
-struct Known {
+struct KnownValue {
     value: Value,
-    source: Source,
+    source: VariableSource,
 }
 
 /// What the calls so far have established.
@@ -32,7 +32,7 @@ pub(super) struct Memory {
     /// What `${case}` stands for.
     pub prefix: String,
     /// By the kind of fact and its owner in the model, as `Walk::memory_key` gives them.
-    known: BTreeMap<(String, String), Known>,
+    known: BTreeMap<(String, String), KnownValue>,
     /// The model's ARN for each of the service's.
     pub arns: BTreeMap<String, String>,
     /// The last status of each backup and job that has ended, by the model's ARN, and when it was first seen.
@@ -52,12 +52,12 @@ impl Memory {
         }
     }
 
-    fn identity(&self, name: &str, model: &str) -> Option<&Known> {
+    fn identity(&self, name: &str, model: &str) -> Option<&KnownValue> {
         self.known.get(&(name.to_owned(), model.to_owned()))
     }
 
     /// The service's ARN for one of the model's, and where it comes from.
-    pub fn arn(&self, model: &str) -> Option<(&str, &Source)> {
+    pub fn arn(&self, model: &str) -> Option<(&str, &VariableSource)> {
         let known = self.identity("arn", model)?;
         Some((known.value.as_str()?, &known.source))
     }
@@ -107,11 +107,11 @@ fn id_of(arn: &str) -> &str {
 }
 
 /// The service's time before a step, plus an offset.
-pub(super) fn clock_before(step: usize, offset_s: f64) -> Source {
-    Source::Before(step, json!({ "$add": ["${now}", offset_s.round() as i64] }))
+pub(super) fn clock_before(step: usize, offset_s: f64) -> VariableSource {
+    VariableSource::Before(step, json!({ "$add": ["${now}", offset_s.round() as i64] }))
 }
 
-impl Walk<'_> {
+impl DescriptionWalk<'_> {
     /// A value of the model as a pattern. Outside lists, the shrinker can ask the model again after each edit.
     fn literal(&self, model: &Value) -> Wrong {
         let value = self.template(model);
@@ -134,25 +134,30 @@ impl Walk<'_> {
         }
     }
 
-    pub fn compare_values(&mut self, row: &Row, model: &Value, shown: &Value) -> Option<Wrong> {
+    pub fn compare_values(
+        &mut self,
+        row: &KnowledgeRow,
+        model: &Value,
+        shown: &Value,
+    ) -> Option<Wrong> {
         let name = self.position.name();
         let name = name.as_str();
         match row.class {
-            Class::Equal | Class::Count => {
+            FieldClass::Equal | FieldClass::Count => {
                 let is_passing =
                     name.ends_with("Status") && (is_pending(shown) || is_pending(model));
                 (!is_same(model, shown, 0.0) && !is_passing).then(|| self.literal(model))
             }
-            Class::Status => self.compare_statuses(name, model, shown),
-            Class::Text => {
+            FieldClass::Status => self.compare_statuses(name, model, shown),
+            FieldClass::Text => {
                 (!shown.is_string()).then(|| Wrong::new("a text", json!({ "$type": "string" })))
             }
-            Class::Past => self.compare_with_present(shown),
-            Class::Statistic => {
+            FieldClass::Past => self.compare_with_present(shown),
+            FieldClass::Statistic => {
                 let is_size = shown.as_f64().is_some_and(|it| it >= 0.0);
                 (!is_size).then(|| Wrong::new("a number from 0", json!({ "$at_least": 0 })))
             }
-            Class::Lines => {
+            FieldClass::Lines => {
                 let count = self.call.line_count.filter(|it| !is_same(it, shown, 0.0))?;
                 let wanted = format!("{count}, the number of lines in the data files");
                 Some(Wrong {
@@ -160,11 +165,12 @@ impl Walk<'_> {
                     ..self.literal(count)
                 })
             }
-            Class::Key => {
+            FieldClass::Key => {
                 let (arn, source) = self.memory.arn(self.described.arn)?;
                 let with_id = |id| Some(model.as_str()?.replace(id_of(self.described.arn), id));
                 let key = Value::from(with_id(id_of(arn))?);
-                let id = Source::Before(self.call.step, json!({ "$last": ["${export}", "/"] }));
+                let id =
+                    VariableSource::Before(self.call.step, json!({ "$last": ["${export}", "/"] }));
                 let wrong = Wrong::new(
                     key.to_string(),
                     self.template(&with_id("${export_id}")?.into()),
@@ -172,19 +178,19 @@ impl Walk<'_> {
                 (key != *shown).then(|| wrong.with("export", source.clone()).with("export_id", id))
             }
             // The label of a stream is a time of unknown precision, which two streams may share.
-            Class::Id if name.starts_with("LatestStream") => None,
-            Class::Expiry => self.compare_expiries(model, shown),
-            Class::Near => self.compare_times(name, model, shown),
-            Class::Arn | Class::Id | Class::Kept | Class::Time => {
+            FieldClass::Id if name.starts_with("LatestStream") => None,
+            FieldClass::Expiry => self.compare_expiries(model, shown),
+            FieldClass::Near => self.compare_times(name, model, shown),
+            FieldClass::Arn | FieldClass::Id | FieldClass::Kept | FieldClass::Time => {
                 self.compare_with_known(row.class, name, model, shown)
             }
             // These are compared elsewhere, or not at all.
-            Class::Entries
-            | Class::Cursor
-            | Class::File
-            | Class::Items
-            | Class::Write
-            | Class::Undocumented => None,
+            FieldClass::Entries
+            | FieldClass::Cursor
+            | FieldClass::File
+            | FieldClass::Items
+            | FieldClass::Write
+            | FieldClass::Undocumented => None,
         }
     }
 
@@ -224,13 +230,13 @@ impl Walk<'_> {
     }
 
     /// Identifies the fact that a field shows. Several fields can show one fact, as a table's creation time is in its backups too.
-    fn memory_key(&self, class: Class, name: &str, model: &Value) -> (String, String) {
+    fn memory_key(&self, class: FieldClass, name: &str, model: &Value) -> (String, String) {
         let value = model
             .as_str()
             .map_or_else(|| model.to_string(), str::to_owned);
         let (kind, owner) = match (class, name) {
-            (Class::Arn, _) => ("arn", value.as_str()),
-            (Class::Id, _) => ("id", value.as_str()),
+            (FieldClass::Arn, _) => ("arn", value.as_str()),
+            (FieldClass::Id, _) => ("id", value.as_str()),
             (_, "CreationDateTime" | "TableCreationDateTime") => {
                 ("table time", self.described.table_id)
             }
@@ -245,7 +251,7 @@ impl Walk<'_> {
     }
 
     /// Whether an earlier response has shown the fact of the current field.
-    pub fn was_shown(&self, row: &Row, model: &Value) -> bool {
+    pub fn was_shown(&self, row: &KnowledgeRow, model: &Value) -> bool {
         let key = self.memory_key(row.class, &self.position.name(), model);
         self.memory.known.contains_key(&key)
     }
@@ -253,19 +259,19 @@ impl Walk<'_> {
     /// The service chooses these values. Wherever the model repeats its own, the service has to repeat its own.
     fn compare_with_known(
         &mut self,
-        class: Class,
+        class: FieldClass,
         name: &str,
         model: &Value,
         shown: &Value,
     ) -> Option<Wrong> {
         let call = self.call;
         let key = self.memory_key(class, name, model);
-        let given =
-            find_in(call.input, name).filter(|_| matches!(class, Class::Kept | Class::Time));
+        let given = find_in(call.input, name)
+            .filter(|_| matches!(class, FieldClass::Kept | FieldClass::Time));
         let given = given.and_then(|pointer| {
             let value = call.input.pointer(&pointer)?.clone();
-            let source = Source::Request(call.step, pointer);
-            Some(Known { value, source })
+            let source = VariableSource::Request(call.step, pointer);
+            Some(KnownValue { value, source })
         });
         if let Some(known) = given.or_else(|| self.memory.known.get(&key).cloned()) {
             self.memory
@@ -273,11 +279,11 @@ impl Walk<'_> {
                 .entry(key)
                 .or_insert_with(|| known.clone());
             let (tolerance, pattern) = match class {
-                Class::Time => (1.0, json!({ "$near": ["${original}", 1] })),
+                FieldClass::Time => (1.0, json!({ "$near": ["${original}", 1] })),
                 _ => (0.0, json!("${original}")),
             };
             let origin = match &known.source {
-                Source::Response(_, operation, _) => format!("the response of {operation}"),
+                VariableSource::Response(_, operation, _) => format!("the response of {operation}"),
                 _ => "the request".to_owned(),
             };
             let wrong = || Wrong::new(format!("{}, as in {origin}", known.value), pattern);
@@ -285,28 +291,28 @@ impl Walk<'_> {
                 .then(|| wrong().with("original", known.source.clone()));
         }
         let wrong = match class {
-            Class::Time => self.compare_times(name, model, shown),
-            Class::Arn => self
+            FieldClass::Time => self.compare_times(name, model, shown),
+            FieldClass::Arn => self
                 .compare_new_arns(model, shown)
                 .or_else(|| self.repeated(&key.0, shown)),
-            Class::Id => self.repeated(&key.0, shown),
+            FieldClass::Id => self.repeated(&key.0, shown),
             _ => None,
         };
-        if let (Class::Arn, Some(arn)) = (class, shown.as_str()) {
+        if let (FieldClass::Arn, Some(arn)) = (class, shown.as_str()) {
             self.memory
                 .arns
                 .entry(arn.to_owned())
                 .or_insert_with(|| key.1.clone());
         }
         // A wrong time says nothing about what later responses have to show, and no call returns a manifest.
-        if (class != Class::Time || wrong.is_none()) && !call.is_of_files() {
-            let source = Source::Response(
+        if (class != FieldClass::Time || wrong.is_none()) && !call.is_of_files() {
+            let source = VariableSource::Response(
                 call.step,
                 call.operation.to_owned(),
                 self.position.pointer(),
             );
             let value = shown.clone();
-            self.memory.known.insert(key, Known { value, source });
+            self.memory.known.insert(key, KnownValue { value, source });
         }
         wrong
     }

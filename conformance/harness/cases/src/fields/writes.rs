@@ -20,19 +20,19 @@ use crate::program::{self, Overlap, Program};
 /// By how much the times of an export may differ from the service's clock (CONSISTENCY-010).
 const BAND_S: f64 = 60.0;
 
-struct Write {
+struct KeyWrite {
     step: usize,
     /// It was sent between this reading of the clock and the next.
     reading: usize,
     is_accepted: bool,
     request: Request,
     /// Parsed when a record or a count is first checked.
-    actions: OnceLock<Vec<Action>>,
+    actions: OnceLock<Vec<KeyAction>>,
     is_statement: bool,
 }
 
 /// What a request does to one key.
-struct Action {
+struct KeyAction {
     table: String,
     item_or_key: Value,
     /// For a plain put or delete: whether it leaves an item. A transaction may be the repetition of an earlier one.
@@ -41,7 +41,7 @@ struct Action {
 }
 
 #[derive(Default)]
-pub(super) struct Writes {
+pub(super) struct KeyWrites {
     /// False if a step that is no operation, such as a restart under load, may write by itself.
     pub are_complete: bool,
     /// The steps whose writes may overtake each other.
@@ -52,20 +52,20 @@ pub(super) struct Writes {
     pub has_expiry: bool,
     /// Each reading of the service's clock.
     readings_s: Vec<f64>,
-    list: Vec<Write>,
+    list: Vec<KeyWrite>,
 }
 
-impl Write {
-    fn actions(&self) -> &[Action] {
+impl KeyWrite {
+    fn actions(&self) -> &[KeyAction] {
         self.actions.get_or_init(|| {
             let input = body_of(&self.request);
             let writes = item_writes(&self.request.operation, &input);
-            writes.iter().map(Action::of).collect()
+            writes.iter().map(KeyAction::of).collect()
         })
     }
 }
 
-impl Action {
+impl KeyAction {
     fn of(write: &ItemWrite<'_>) -> Self {
         let has_field = |name: &str| write.fields.get(name).is_some();
         let is_plain = !write.is_in_transaction && write.kind != WriteKind::Update;
@@ -80,7 +80,7 @@ impl Action {
     }
 }
 
-impl Writes {
+impl KeyWrites {
     pub fn of(program: &Program) -> Self {
         let races = program
             .groups()
@@ -101,7 +101,7 @@ impl Writes {
     }
 
     pub fn note(&mut self, step: usize, request: &Request, is_accepted: bool) {
-        self.list.push(Write {
+        self.list.push(KeyWrite {
             step,
             reading: self.readings_s.len().saturating_sub(1),
             is_accepted,
@@ -116,16 +116,16 @@ impl Writes {
     }
 
     /// The earliest time at which a write may have been sent.
-    fn sent_s(&self, write: &Write) -> f64 {
+    fn sent_s(&self, write: &KeyWrite) -> f64 {
         self.reading_s(write.reading)
     }
 
     /// The latest time at which it may have been answered.
-    fn done_s(&self, write: &Write) -> f64 {
+    fn done_s(&self, write: &KeyWrite) -> f64 {
         self.reading_s(write.reading + 1)
     }
 
-    fn sent_until(&self, end_s: f64) -> impl Iterator<Item = &Write> {
+    fn sent_until(&self, end_s: f64) -> impl Iterator<Item = &KeyWrite> {
         self.list
             .iter()
             .take_while(move |it| self.sent_s(it) <= end_s)

@@ -22,12 +22,12 @@ pub struct Assertion {
     /// What [`FROM_MODEL`] stands for in the program as it is.
     pub value: Value,
     /// The variables of the pattern, each after those that it uses.
-    pub variables: Vec<(String, Source)>,
+    pub variables: Vec<(String, VariableSource)>,
 }
 
 /// Where a variable gets its value. Steps are given by their index.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Source {
+pub enum VariableSource {
     /// A pointer into the request of a step.
     Request(usize, String),
     /// An operation that a step calls, and a pointer into its response.

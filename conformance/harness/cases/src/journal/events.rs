@@ -5,7 +5,7 @@
 //! writes of one wrong item. All writes are kept here nevertheless, because the code that reports the finding may later pick another of
 //! its wrong items as the example.
 //!
-//! An [`Entry`] is a request, an upload to S3 or a restart. A *change* is an entry that is no read, and so may have changed the service.
+//! An [`TimelineEntry`] is a request, an upload to S3 or a restart. A *change* is an entry that is no read, and so may have changed the service.
 
 use std::cell::LazyCell;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use serde_json::Value;
 use super::Journal;
 use super::relevance::Relevance;
 use super::split::SplitBatch;
-use super::timeline::{Entry, Timeline};
+use super::timeline::{Timeline, TimelineEntry};
 use crate::case::fault::Fault;
 use crate::finding::{Finding, Got, StepId, StepKind, Tier, Wanted, reads_items};
 use crate::json::{Json, elements};
@@ -65,7 +65,8 @@ fn told_of(
     let position = failed_creation.unwrap_or(position);
     let (earlier, from_failing) = timeline.entries.split_at(position);
     let (failing, later) = from_failing.split_first()?;
-    let changes: Vec<&Entry<'_>> = earlier.iter().filter(|entry| is_change(entry)).collect();
+    let changes: Vec<&TimelineEntry<'_>> =
+        earlier.iter().filter(|entry| is_change(entry)).collect();
     let relevance = match changes.len() {
         ..=UNFILTERED_CHANGES_MAX => None,
         _ => Relevance::of(failing, &changes),
@@ -104,7 +105,7 @@ fn told_of(
 fn add_earlier_calls(
     calls: &mut StoryCalls,
     timeline: &Timeline<'_>,
-    changes: &[&Entry<'_>],
+    changes: &[&TimelineEntry<'_>],
     relevance: Option<&Relevance>,
 ) {
     for change in changes {
@@ -136,13 +137,13 @@ fn add_earlier_calls(
 ///
 /// Prefers the quoted call of the finding's step, then the last call of that step, and then the quoted call of any step.
 fn position_of_failing_call(
-    calls: &[Entry<'_>],
+    calls: &[TimelineEntry<'_>],
     finding: &Finding,
     quoted_request: Option<&str>,
 ) -> Option<usize> {
-    let is_of_step = |entry: &Entry<'_>| *entry.step == finding.step;
+    let is_of_step = |entry: &TimelineEntry<'_>| *entry.step == finding.step;
     let is_quoted =
-        |entry: &Entry<'_>| quoted_request.is_some_and(|quote| entry.is_quoted_by(quote));
+        |entry: &TimelineEntry<'_>| quoted_request.is_some_and(|quote| entry.is_quoted_by(quote));
     calls
         .iter()
         .rposition(|entry| is_of_step(entry) && is_quoted(entry))
@@ -151,13 +152,13 @@ fn position_of_failing_call(
 }
 
 /// Whether an entry may have changed something. Of the runner's preparation of tables, only the initial items are of interest.
-fn is_change(entry: &Entry<'_>) -> bool {
+fn is_change(entry: &TimelineEntry<'_>) -> bool {
     let sets_up_table = entry.step.kind == StepKind::Preparation && !entry.is_write();
     !sets_up_table && !entry.is_read()
 }
 
 /// Whether writes of items can explain a finding.
-fn is_about_items(finding: &Finding, failing: &Entry<'_>) -> bool {
+fn is_about_items(finding: &Finding, failing: &TimelineEntry<'_>) -> bool {
     let pointer = finding.pointer().unwrap_or_default();
     finding.tier() == Some(Tier::Data)
         || finding.step.kind == StepKind::Export
@@ -205,7 +206,7 @@ fn recovery_points_s(timeline: &Timeline<'_>, input: &Value) -> Vec<u64> {
 }
 
 /// The request or the uploaded file by which a change has written items; `None` if it has written none.
-fn written_by(change: &Entry<'_>) -> Option<StoryItem> {
+fn written_by(change: &TimelineEntry<'_>) -> Option<StoryItem> {
     if let Some(file) = change.upload {
         return Some(StoryItem::File(Arc::clone(file)));
     }
@@ -217,7 +218,7 @@ fn written_by(change: &Entry<'_>) -> Option<StoryItem> {
 }
 
 /// What is unusual about how a call was sent: its caller and its fault, each in parentheses.
-fn remarks_on_sending(entry: &Entry<'_>) -> String {
+fn remarks_on_sending(entry: &TimelineEntry<'_>) -> String {
     let caller = match entry.request.map(|request| request.caller) {
         Some(Caller::OtherAccount) => "(as another account) ",
         Some(Caller::OtherRegion) => "(in another region) ",
@@ -230,7 +231,7 @@ fn remarks_on_sending(entry: &Entry<'_>) -> String {
 }
 
 /// The caller, the fault and the error of a call before the failing one. The failing call needs no remark on its error, which the story prints anyway.
-fn remarks_on_earlier_call(entry: &Entry<'_>) -> String {
+fn remarks_on_earlier_call(entry: &TimelineEntry<'_>) -> String {
     match entry.error {
         Some(error) => format!("{}(fails with {error}) ", remarks_on_sending(entry)),
         None => remarks_on_sending(entry),
@@ -241,7 +242,7 @@ fn remarks_on_earlier_call(entry: &Entry<'_>) -> String {
 fn last_call(
     timeline: &Timeline<'_>,
     finding: &Finding,
-    failing: &Entry<'_>,
+    failing: &TimelineEntry<'_>,
     input: &Value,
     split: Option<&SplitBatch>,
 ) -> Last {
@@ -274,7 +275,7 @@ fn last_call(
 /// Formats a request, an upload or a restart as a line of a story. Earlier writes are formatted later, when the wrong item is chosen.
 fn event(
     timeline: &Timeline<'_>,
-    entry: &Entry<'_>,
+    entry: &TimelineEntry<'_>,
     input: &Value,
     remarks: &str,
     definition: TableDefinition,
@@ -302,16 +303,16 @@ fn event(
 
 /// If the last of the `calls` has failed because its table was never created, returns the position of the rejected call that should have
 /// created it, such as a restore. That call may have no finding of its own, because a case may allow its error.
-fn position_of_failed_creation(finding: &Finding, calls: &[Entry<'_>]) -> Option<usize> {
+fn position_of_failed_creation(finding: &Finding, calls: &[TimelineEntry<'_>]) -> Option<usize> {
     let reads_table = matches!(finding.step.kind, StepKind::Table | StepKind::Items { .. });
     if !reads_table || finding.got.reply()?.error.as_deref() != Some("ResourceNotFoundException") {
         return None;
     }
     let table = calls.last()?.input().text("TableName")?.to_owned();
     // The retry after a fault may be rejected because the first try has succeeded.
-    let is_rejected = |call: &Entry<'_>| call.error.is_some() && call.fault.is_none();
+    let is_rejected = |call: &TimelineEntry<'_>| call.error.is_some() && call.fault.is_none();
     let has_made_table =
-        |call: &Entry<'_>| !is_rejected(call) && call.created_names().contains(&table);
+        |call: &TimelineEntry<'_>| !is_rejected(call) && call.created_names().contains(&table);
     if calls.iter().any(has_made_table) {
         return None;
     }
@@ -323,8 +324,8 @@ fn position_of_failed_creation(finding: &Finding, calls: &[Entry<'_>]) -> Option
 /// Returns `DeletedBackup` if the finding is that ListBackups still lists a backup which the case has deleted.
 fn deleted_backup(
     finding: &Finding,
-    failing: &Entry<'_>,
-    changes: &[&Entry<'_>],
+    failing: &TimelineEntry<'_>,
+    changes: &[&TimelineEntry<'_>],
 ) -> Option<EarlierCause> {
     if failing.operation() != Some(ListBackups)
         || !finding.pointer()?.starts_with("/BackupSummaries")
@@ -337,7 +338,7 @@ fn deleted_backup(
         (_, Got::Value(got)) => got,
         _ => return None,
     };
-    let is_listed = |deletion: &&Entry<'_>| {
+    let is_listed = |deletion: &&TimelineEntry<'_>| {
         let is_deletion = deletion.operation() == Some(DeleteBackup) && deletion.error.is_none();
         is_deletion
             && deletion

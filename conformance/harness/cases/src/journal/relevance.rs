@@ -15,7 +15,7 @@ use lookback_protocol::wire::Operation::{
     ListBackups, ListExports, ListImports,
 };
 
-use super::timeline::Entry;
+use super::timeline::TimelineEntry;
 use crate::json::Json;
 
 /// What a failing call depends on.
@@ -30,7 +30,7 @@ pub struct Relevance {
 
 impl Relevance {
     /// `None` if the failing call names nothing and lists no jobs, so that any of the `changes` before it may matter.
-    pub fn of(failing: &Entry<'_>, changes: &[&Entry<'_>]) -> Option<Self> {
+    pub fn of(failing: &TimelineEntry<'_>, changes: &[&TimelineEntry<'_>]) -> Option<Self> {
         let mut relevance = Self {
             names: Vec::new(),
             imported_paths: Vec::new(),
@@ -55,7 +55,7 @@ impl Relevance {
     }
 
     /// Adds what a call makes, and what it makes that from.
-    fn add(&mut self, call: &Entry<'_>) {
+    fn add(&mut self, call: &TimelineEntry<'_>) {
         self.names.extend(call.created_names());
         self.names.extend(call.used_names());
         if call.operation() == Some(ImportTable) {
@@ -67,7 +67,7 @@ impl Relevance {
     }
 
     /// Whether a call has made a relevant table or job, or the files of a relevant import.
-    fn is_made_by(&self, call: &Entry<'_>) -> bool {
+    fn is_made_by(&self, call: &TimelineEntry<'_>) -> bool {
         if call.operation() == Some(ExportTableToPointInTime) {
             let input = call.input();
             let text = |field| input.text(field).unwrap_or_default();
@@ -86,7 +86,7 @@ impl Relevance {
     }
 
     /// Whether the failing call may depend on this earlier change.
-    pub fn includes(&self, change: &Entry<'_>) -> bool {
+    pub fn includes(&self, change: &TimelineEntry<'_>) -> bool {
         // A restart concerns every table, whichever call it interrupts.
         if change.restarts_service() || self.is_made_by(change) {
             return true;

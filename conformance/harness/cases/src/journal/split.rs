@@ -5,7 +5,7 @@ use lookback_client::body;
 use lookback_protocol::wire::Operation::BatchWriteItem;
 use serde_json::Value;
 
-use super::timeline::Entry;
+use super::timeline::TimelineEntry;
 use crate::equality::items_equal;
 
 /// A rejected batch, reduced by what happened when its writes were sent one by one.
@@ -18,7 +18,7 @@ pub struct SplitBatch {
 
 impl SplitBatch {
     /// `None` unless `batch` was rejected, and the `later` entries begin with each of its writes.
-    pub fn of(batch: &Entry<'_>, later: &[Entry<'_>]) -> Option<Self> {
+    pub fn of(batch: &TimelineEntry<'_>, later: &[TimelineEntry<'_>]) -> Option<Self> {
         if batch.operation() != Some(BatchWriteItem) || batch.error.is_none() {
             return None;
         }

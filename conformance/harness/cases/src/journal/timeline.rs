@@ -1,6 +1,6 @@
 //! The requests, uploads and restarts of a journal in order, each with its time and its outcome.
 //!
-//! The journal has separate facts for a request, its response and each wait. [`Timeline::of`] joins them into one [`Entry`] per request.
+//! The journal has separate facts for a request, its response and each wait. [`Timeline::of`] joins them into one [`TimelineEntry`] per request.
 //! The module `events` builds a timeline when a case has failed, and selects from it the requests that explain the failure.
 //!
 //! Times are the sum of the case's waits so far, not wall-clock time, so they are the same in every run.
@@ -25,14 +25,14 @@ const QUOTED_BYTES_MIN: usize = 1000;
 
 #[derive(Default)]
 pub struct Timeline<'j> {
-    pub entries: Vec<Entry<'j>>,
+    pub entries: Vec<TimelineEntry<'j>>,
     /// The lines of each export with wrong items, by the step that has read them.
     pub downloads: Vec<(&'j StepId, &'j Arc<S3File>)>,
     clock_readings: Vec<ClockReading>,
 }
 
 /// A request to DynamoDB or an upload to S3. An entry with neither `request` nor `upload` is a restart of the service.
-pub struct Entry<'j> {
+pub struct TimelineEntry<'j> {
     pub step: &'j StepId,
     /// The seconds that the case had waited by then.
     pub at_s: f64,
@@ -61,7 +61,7 @@ impl<'j> Timeline<'j> {
         for (step, fact) in &journal.entries {
             let action = step.index.and_then(|index| program.steps.get(index));
             let is_restart = matches!(action, Some(Action::Restart(_)));
-            let entry = Entry {
+            let entry = TimelineEntry {
                 step,
                 at_s,
                 fault: action.and_then(Action::fault),
@@ -78,11 +78,11 @@ impl<'j> Timeline<'j> {
                 }
                 // The journal has no fact for the restart itself, so the other facts of a restarting step are taken as the sign of it.
                 _ if is_restart => timeline.add_restart(entry),
-                Fact::Requested(request) => timeline.add_request(Entry {
+                Fact::Requested(request) => timeline.add_request(TimelineEntry {
                     request: Some(request),
                     ..entry
                 }),
-                Fact::Uploaded(file) => timeline.entries.push(Entry {
+                Fact::Uploaded(file) => timeline.entries.push(TimelineEntry {
                     upload: Some(file),
                     ..entry
                 }),
@@ -105,7 +105,7 @@ impl<'j> Timeline<'j> {
     }
 
     /// A restart is one entry, however many calls its step makes around it.
-    fn add_restart(&mut self, restart: Entry<'j>) {
+    fn add_restart(&mut self, restart: TimelineEntry<'j>) {
         let is_known = self
             .entries
             .last()
@@ -116,7 +116,7 @@ impl<'j> Timeline<'j> {
     }
 
     /// A request that its step repeats after an error replaces the failed try.
-    fn add_request(&mut self, next: Entry<'j>) {
+    fn add_request(&mut self, next: TimelineEntry<'j>) {
         self.entries.pop_if(|last| last.is_retried_by(&next));
         self.entries.push(next);
     }
@@ -132,7 +132,7 @@ impl<'j> Timeline<'j> {
     }
 }
 
-impl Entry<'_> {
+impl TimelineEntry<'_> {
     /// The JSON body of the request. Null for an upload and for a restart.
     pub fn input(&self) -> Value {
         self.request.map(|it| body_of(it)).unwrap_or_default()

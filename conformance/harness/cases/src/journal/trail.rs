@@ -1,4 +1,4 @@
-//! Builds the [`Trail`] of a journal: which checks ran, which steps belong to which restore, export or import (a [`Job`]), and how the case
+//! Builds the [`Trail`] of a journal: which checks ran, which steps belong to which restore, export or import (a [`TrailJob`]), and how the case
 //! ended. A *check* is one thing that a step judges, such as its response or one way of reading a table's items.
 //!
 //! `Journal::result` calls this. The comparison with a baseline build needs the trail to tell a check that passed from one that never
@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::{Fact, Journal, Sender, Stop, Weight};
 use crate::finding::Findings;
-use crate::verdict::trail::{CheckId, Ending, Job, Trail};
+use crate::verdict::trail::{CheckId, RunEnding, Trail, TrailJob};
 
 impl Journal {
     pub(super) fn trail(&self) -> Trail {
@@ -45,7 +45,7 @@ impl Journal {
                     trail.unread_exports.insert(position);
                 }
                 Fact::Diverged(keys) => diverged_keys.extend(keys.iter().cloned()),
-                Fact::StartedJob(names) => trail.jobs.push(Job {
+                Fact::StartedJob(names) => trail.jobs.push(TrailJob {
                     names: names.clone(),
                     steps: vec![position],
                     is_compared: false,
@@ -66,7 +66,7 @@ impl Journal {
                 }
                 Fact::Omitted(kinds) => trail.omitted_indexes.clone_from(kinds),
                 &Fact::NotRejected { can_be_watched } => {
-                    trail.ending = Some(Ending::NotRejected {
+                    trail.ending = Some(RunEnding::NotRejected {
                         position,
                         can_be_watched,
                     });
@@ -85,16 +85,16 @@ impl Journal {
 }
 
 /// The most recently started job that is known by `name`, which is its ARN or the name of the table that it has made.
-fn last_job_named<'t>(trail: &'t mut Trail, name: &String) -> Option<&'t mut Job> {
+fn last_job_named<'t>(trail: &'t mut Trail, name: &String) -> Option<&'t mut TrailJob> {
     trail.jobs.iter_mut().rfind(|job| job.names.contains(name))
 }
 
 /// Why the case has not run to its end, given that the step at `position` has stopped it.
-fn ending_of(stop: &Stop, position: String) -> Ending {
+fn ending_of(stop: &Stop, position: String) -> RunEnding {
     match stop {
-        Stop::StateNotReached(_) => Ending::PreconditionUnmet,
-        Stop::StatusMissed(_) => Ending::StatusMissed,
-        Stop::Indeterminate(_) => Ending::Indeterminate,
-        _ => Ending::At(position),
+        Stop::StateNotReached(_) => RunEnding::PreconditionUnmet,
+        Stop::StatusMissed(_) => RunEnding::StatusMissed,
+        Stop::Indeterminate(_) => RunEnding::Indeterminate,
+        _ => RunEnding::At(position),
     }
 }

@@ -97,7 +97,7 @@ pub struct Page {
 }
 
 /// Compares one read of a table or an index with the expected items.
-pub struct Comparison<'a> {
+pub struct ReadComparison<'a> {
     schema: &'a Schema,
     /// Each expected item, and whether the read has returned it.
     expected: BTreeMap<&'a Key, (&'a Item, bool)>,
@@ -109,7 +109,7 @@ pub struct Comparison<'a> {
     pub collected: Option<Vec<(Key, AnswerItem)>>,
 }
 
-impl<'a> Comparison<'a> {
+impl<'a> ReadComparison<'a> {
     pub fn new(
         schema: &'a Schema,
         expected: impl IntoIterator<Item = (&'a Key, &'a Item)>,
@@ -297,7 +297,7 @@ mod tests {
             .map(|item| (schema.key(&item).unwrap(), item))
             .collect();
         let mut comparison =
-            Comparison::new(&schema, items.iter().map(|(key, item)| (key, &**item)));
+            ReadComparison::new(&schema, items.iter().map(|(key, item)| (key, &**item)));
         comparison.add_page(json!({ "Items": found }).to_string().as_bytes());
         let findings = comparison.finish(Read::default()).findings(&[]);
         findings.iter().map(crate::words::difference).collect()

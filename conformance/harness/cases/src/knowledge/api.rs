@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use lookback_protocol::shape::{self, ApiOperation, Kind, Member, Shape};
 use serde::Deserialize;
 
-use super::Subject;
+use super::ApiSubject;
 
 #[allow(
     clippy::expect_used,
@@ -86,21 +86,21 @@ pub(super) fn members(shape: &'static Shape, outer: &str) -> Vec<Declared> {
 }
 
 /// Every member and error of every served operation.
-pub fn subjects() -> Vec<Subject> {
+pub fn subjects() -> Vec<ApiSubject> {
     let mut all = Vec::new();
     for (operation, shapes) in shape::api().iter().flat_map(|it| &it.operations) {
         for Declared { path, .. } in members(&shapes.input, "") {
             let operation = operation.clone();
-            all.push(Subject::Request { operation, path });
+            all.push(ApiSubject::Request { operation, path });
         }
         let of_output = shapes.output.iter().flat_map(|it| members(it, ""));
         let of_errors = paths_in_errors(operation).cloned();
         for path in of_output.map(|it| it.path).chain(of_errors) {
             let operation = operation.clone();
-            all.push(Subject::Response { operation, path });
+            all.push(ApiSubject::Response { operation, path });
         }
         for name in own_errors(operation).iter().chain(&ERRORS.common) {
-            all.push(Subject::Error {
+            all.push(ApiSubject::Error {
                 operation: operation.clone(),
                 name: name.clone(),
             });

@@ -9,9 +9,9 @@ use lookback_protocol::wire::Operation;
 use serde_json::Value;
 
 use super::api::{is_about_items, path_in_response};
-use super::differences::{Call, Outcome, rule_of_operation, ruling_of_rows};
+use super::differences::{AnswerKind, DifferingRequest, rule_of_operation, ruling_of_rows};
 use super::request::Survey;
-use super::table::{self, Class, Placed, Row, Topic};
+use super::table::{self, FieldClass, KnowledgeRow, Placed, Topic};
 use crate::finding::{Blamed, Finding, Got, Insight, Mismatch, Place, RecoveryPath};
 use crate::finding::{Kind, StepKind, Tier, Wanted};
 
@@ -314,10 +314,10 @@ impl<'f, 'c> Citation<'f, 'c> {
 
     fn rule_of_outcome(&self) -> Option<&'static str> {
         let is_transaction = self.operation == Operation::TransactWriteItems.name();
-        let rejected = |code: ErrorCode| Outcome::Rejected(code.name());
+        let rejected = |code: ErrorCode| AnswerKind::Rejected(code.name());
         let expected = match &self.finding.wanted {
-            _ if self.finding.is_wrong_rejection() => Outcome::Accepted,
-            Wanted::Error(names) => Outcome::Rejected(names.first()?),
+            _ if self.finding.is_wrong_rejection() => AnswerKind::Accepted,
+            Wanted::Error(names) => AnswerKind::Rejected(names.first()?),
             Wanted::Invalid(_) => rejected(ErrorCode::ValidationException),
             Wanted::FailedCondition(_) if is_transaction => {
                 rejected(ErrorCode::TransactionCanceledException)
@@ -327,12 +327,12 @@ impl<'f, 'c> Citation<'f, 'c> {
         };
         let reply = self.finding.got.reply()?;
         let found = match &reply.error {
-            _ if reply.status >= FIRST_SERVER_ERROR => Outcome::ServerError,
-            Some(error) => Outcome::Rejected(error),
-            None if self.finding.got.is_error() => Outcome::Rejected(""),
-            None => Outcome::Accepted,
+            _ if reply.status >= FIRST_SERVER_ERROR => AnswerKind::ServerError,
+            Some(error) => AnswerKind::Rejected(error),
+            None if self.finding.got.is_error() => AnswerKind::Rejected(""),
+            None => AnswerKind::Accepted,
         };
-        let call = Call {
+        let call = DifferingRequest {
             operation: self.operation,
             request: &self.request,
             has_missing_table: false,
@@ -350,7 +350,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         }
         let row = row_at(self.operation, &pointer)?;
         let options = deciding_options(self.operation, &self.request);
-        if row.class != Class::Entries || options.is_empty() {
+        if row.class != FieldClass::Entries || options.is_empty() {
             return row.rule();
         }
         // A SYSTEM backup is listed only on request, so that option does not say why one is missing.
@@ -401,7 +401,7 @@ fn is_item_read(operation: &str) -> bool {
     is_about_items(operation) && WRITES.iter().all(|it| it.name() != operation)
 }
 
-fn row_at(operation: &str, pointer: &str) -> Option<&'static Row> {
+fn row_at(operation: &str, pointer: &str) -> Option<&'static KnowledgeRow> {
     table::row(
         Topic::Response,
         operation,

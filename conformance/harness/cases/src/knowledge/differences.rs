@@ -13,12 +13,12 @@
 use lookback_protocol::error::ErrorCode;
 use serde_json::Value;
 
-use super::Ruling;
+use super::RowRuling;
 use super::api::{is_about_items, is_number, path_in_response};
 use super::changes::reason_for_absence;
 use super::doubts::doubt_about_request;
-use super::request::{Fault, Survey};
-use super::table::{self, Class, Presence, Row, Topic};
+use super::request::{RequestFlaw, Survey};
+use super::table::{self, FieldClass, KnowledgeRow, Presence, Topic};
 use crate::json::Json;
 
 const WORDING: &str = "The wording of a message varies by region and release.";
@@ -36,7 +36,7 @@ const KEYED_MEMBERS: [&str; 2] = ["Item", "Key"];
 
 /// How a service has answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome<'n> {
+pub enum AnswerKind<'n> {
     Accepted,
     /// With the name of the error.
     Rejected(&'n str),
@@ -46,7 +46,7 @@ pub enum Outcome<'n> {
 
 /// How a member of a response differs from the expected one. It `is_empty` if it is an empty list or map, or false.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Deviation {
+pub enum MemberDeviation {
     Missing {
         is_empty: bool,
     },
@@ -60,7 +60,7 @@ pub enum Deviation {
 
 /// A request whose outcome differs.
 #[derive(Clone, Copy, Debug)]
-pub struct Call<'c> {
+pub struct DifferingRequest<'c> {
     pub operation: &'c str,
     /// With real names in place of any placeholders, or null if it is not JSON.
     pub request: &'c Value,
@@ -71,10 +71,10 @@ pub struct Call<'c> {
 }
 
 /// The path and the row of the member that `pointer` leads to or into. `None` if the API has no such member.
-fn documented_member(operation: &str, pointer: &str) -> Option<(String, &'static Row)> {
+fn documented_member(operation: &str, pointer: &str) -> Option<(String, &'static KnowledgeRow)> {
     let path = path_in_response(operation, pointer)?;
     let row = table::row(Topic::Response, operation, &path)?;
-    (row.class != Class::Undocumented).then_some((path, row))
+    (row.class != FieldClass::Undocumented).then_some((path, row))
 }
 
 /// Whether `pointer` leads to a member of a response that the API does not have.
@@ -83,43 +83,48 @@ pub(crate) fn is_unknown_member(operation: &str, pointer: &str) -> bool {
 }
 
 /// The ruling on a member of a response, which `pointer` leads to or into.
-pub fn ruling_of_member(operation: &str, pointer: &str, deviation: Deviation) -> Ruling {
+pub fn ruling_of_member(operation: &str, pointer: &str, deviation: MemberDeviation) -> RowRuling {
     let Some((path, row)) = documented_member(operation, pointer) else {
-        return Ruling::UnknownMember;
+        return RowRuling::UnknownMember;
     };
-    if let Deviation::Missing { .. } = deviation
+    if let MemberDeviation::Missing { .. } = deviation
         && let Some(reason) = reason_for_absence(operation, &path)
     {
-        return Ruling::Doubt(reason);
+        return RowRuling::Doubt(reason);
     }
-    let rule = Ruling::Rule(row.clause);
+    let rule = RowRuling::Rule(row.clause);
     let doubt = match (deviation, row.presence) {
-        (Deviation::Value, _) if row.class == Class::Statistic && is_number(operation, pointer) => {
+        (MemberDeviation::Value, _)
+            if row.class == FieldClass::Statistic && is_number(operation, pointer) =>
+        {
             APPROXIMATE
         }
-        (Deviation::Value, _) if row.class == Class::Text => WORDING,
-        (Deviation::Value | Deviation::Type, _) | (_, Presence::Literal) => return rule,
-        (Deviation::Missing { is_empty: true } | Deviation::Extra { is_empty: true }, _) => {
-            EMPTY_AS_ABSENT
+        (MemberDeviation::Value, _) if row.class == FieldClass::Text => WORDING,
+        (MemberDeviation::Value | MemberDeviation::Type, _) | (_, Presence::Literal) => {
+            return rule;
         }
-        (Deviation::Missing { .. }, Presence::Optional) => MAY_BE_MISSING,
+        (
+            MemberDeviation::Missing { is_empty: true } | MemberDeviation::Extra { is_empty: true },
+            _,
+        ) => EMPTY_AS_ABSENT,
+        (MemberDeviation::Missing { .. }, Presence::Optional) => MAY_BE_MISSING,
         // Only the response to a restore has such rows here, and its table is not ACTIVE yet.
         (_, Presence::Active) => NOT_YET_ACTIVE,
-        (Deviation::Extra { .. }, Presence::Optional | Presence::Required) => MAY_BE_ADDED,
+        (MemberDeviation::Extra { .. }, Presence::Optional | Presence::Required) => MAY_BE_ADDED,
         _ => return rule,
     };
-    Ruling::Doubt(row.doubt.unwrap_or(doubt))
+    RowRuling::Doubt(row.doubt.unwrap_or(doubt))
 }
 
 /// The ruling on a number that has the right value, and is written in another way.
-pub fn ruling_of_spelling() -> Option<Ruling> {
-    table::rule_named(Topic::Faults, "number").map(Ruling::Rule)
+pub fn ruling_of_spelling() -> Option<RowRuling> {
+    table::rule_named(Topic::Faults, "number").map(RowRuling::Rule)
 }
 
 /// The ruling on another message for the same error.
-pub fn ruling_of_message(operation: &str, error: &str) -> Ruling {
+pub fn ruling_of_message(operation: &str, error: &str) -> RowRuling {
     let record = table::row_of_error(operation, error).and_then(|it| it.message_record);
-    record.map_or(Ruling::Doubt(WORDING), Ruling::Rule)
+    record.map_or(RowRuling::Doubt(WORDING), RowRuling::Rule)
 }
 
 /// The rule by which a valid request without options succeeds.
@@ -129,55 +134,55 @@ pub fn rule_of_operation(operation: &str) -> Option<&'static str> {
 
 /// The ruling on an outcome other than the expected one. `None` if it is wrong, but no row is known to be the broken one.
 pub fn ruling_of_outcomes(
-    call: Call<'_>,
-    expected: Outcome<'_>,
-    found: Outcome<'_>,
-) -> Option<Ruling> {
+    call: DifferingRequest<'_>,
+    expected: AnswerKind<'_>,
+    found: AnswerKind<'_>,
+) -> Option<RowRuling> {
     let survey = Survey::of(call.operation, call.request);
     // What is certainly invalid has to be rejected, whatever else the request has.
     let is_certainly_wrong =
         is_wrongly_valid(expected, found) && survey.fault(call.operation, call.request).is_some();
     match doubt_about_request(call, &survey, expected, found) {
-        Some(reason) if !is_certainly_wrong => Some(Ruling::Doubt(reason)),
+        Some(reason) if !is_certainly_wrong => Some(RowRuling::Doubt(reason)),
         _ => ruling_of_rows(call, expected, found),
     }
 }
 
 /// Like [`ruling_of_outcomes`], without the section `doubts`.
 pub(super) fn ruling_of_rows(
-    call: Call<'_>,
-    expected: Outcome<'_>,
-    found: Outcome<'_>,
-) -> Option<Ruling> {
+    call: DifferingRequest<'_>,
+    expected: AnswerKind<'_>,
+    found: AnswerKind<'_>,
+) -> Option<RowRuling> {
     let operation = call.operation;
     let survey = Survey::of(operation, call.request);
     match expected {
-        Outcome::Accepted => rule_of_rejection(call, &survey).map(Ruling::Rule),
-        Outcome::Rejected(_) if found == Outcome::ServerError => {
+        AnswerKind::Accepted => rule_of_rejection(call, &survey).map(RowRuling::Rule),
+        AnswerKind::Rejected(_) if found == AnswerKind::ServerError => {
             ruling_of_error(operation, ErrorCode::InternalServerError.name(), found)
         }
-        Outcome::Rejected(error) if is_wrongly_valid(expected, found) => {
+        AnswerKind::Rejected(error) if is_wrongly_valid(expected, found) => {
             rule_of_invalid_member(call, &survey)
-                .map(Ruling::Rule)
+                .map(RowRuling::Rule)
                 .or_else(|| ruling_of_error(operation, error, found))
         }
-        Outcome::Rejected(error) => ruling_of_error(operation, error, found),
-        Outcome::ServerError => None,
+        AnswerKind::Rejected(error) => ruling_of_error(operation, error, found),
+        AnswerKind::ServerError => None,
     }
 }
 
 /// Whether the service has taken an invalid request for valid. So it has if it has evaluated the condition of that request.
-fn is_wrongly_valid(expected: Outcome<'_>, found: Outcome<'_>) -> bool {
-    let failed_condition = Outcome::Rejected(ErrorCode::ConditionalCheckFailedException.name());
-    expected == Outcome::Rejected(ErrorCode::ValidationException.name())
-        && (found == Outcome::Accepted || found == failed_condition)
+fn is_wrongly_valid(expected: AnswerKind<'_>, found: AnswerKind<'_>) -> bool {
+    let failed_condition = AnswerKind::Rejected(ErrorCode::ConditionalCheckFailedException.name());
+    expected == AnswerKind::Rejected(ErrorCode::ValidationException.name())
+        && (found == AnswerKind::Accepted || found == failed_condition)
 }
 
 /// The ruling on an outcome in place of an error, for a request that has nothing unusual.
-pub fn ruling_of_error(operation: &str, error: &str, found: Outcome<'_>) -> Option<Ruling> {
+pub fn ruling_of_error(operation: &str, error: &str, found: AnswerKind<'_>) -> Option<RowRuling> {
     let row = table::row_of_error(operation, error)?;
     let doubt = row.doubt.filter(|_| found.is_among(&row.alternatives));
-    Some(doubt.map_or(Ruling::Rule(row.clause), Ruling::Doubt))
+    Some(doubt.map_or(RowRuling::Rule(row.clause), RowRuling::Doubt))
 }
 
 /// The rule of a member of a request, which a service must neither ignore nor reject.
@@ -191,7 +196,7 @@ fn rule_of_options(operation: &str, survey: &Survey<'_>) -> Option<&'static str>
 }
 
 /// The rule that the rejection of a valid request breaks.
-fn rule_of_rejection(call: Call<'_>, survey: &Survey<'_>) -> Option<&'static str> {
+fn rule_of_rejection(call: DifferingRequest<'_>, survey: &Survey<'_>) -> Option<&'static str> {
     let has_arn = call
         .request
         .text("TableName")
@@ -205,10 +210,10 @@ fn rule_of_rejection(call: Call<'_>, survey: &Survey<'_>) -> Option<&'static str
 }
 
 /// The rule of the member that makes a request invalid, where that can be told.
-fn rule_of_invalid_member(call: Call<'_>, survey: &Survey<'_>) -> Option<&'static str> {
+fn rule_of_invalid_member(call: DifferingRequest<'_>, survey: &Survey<'_>) -> Option<&'static str> {
     match survey.fault(call.operation, call.request) {
-        Some(Fault::Named(name)) => return table::rule_named(Topic::Faults, name),
-        Some(Fault::Member(path)) => return rule_of_request(call.operation, &path),
+        Some(RequestFlaw::Named(name)) => return table::rule_named(Topic::Faults, name),
+        Some(RequestFlaw::Member(path)) => return rule_of_request(call.operation, &path),
         None => {}
     }
     // Only the rules of the requests about items say which values are invalid too.
@@ -226,7 +231,7 @@ fn rule_of_invalid_member(call: Call<'_>, survey: &Survey<'_>) -> Option<&'stati
     }
 }
 
-impl Outcome<'_> {
+impl AnswerKind<'_> {
     /// Whether one of these words of the table stands for it.
     pub(super) fn is_among(self, words: &[&str]) -> bool {
         let word = match self {

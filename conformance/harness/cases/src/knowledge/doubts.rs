@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::differences::{Call, Outcome};
+use super::differences::{AnswerKind, DifferingRequest};
 use super::request::{Irregularity, Survey};
 use super::table::{COMMON, Doubt, TABLE};
 use crate::json::Json;
@@ -20,8 +20,8 @@ pub enum Proviso {
 pub fn is_allowed(
     proviso: Proviso,
     operation: &str,
-    expected: Outcome<'_>,
-    found: Outcome<'_>,
+    expected: AnswerKind<'_>,
+    found: AnswerKind<'_>,
 ) -> bool {
     let condition = match proviso {
         Proviso::AtFirst => "at-first",
@@ -33,10 +33,10 @@ pub fn is_allowed(
 
 /// Why the request of a call allows `found` in place of `expected`, if it does.
 pub(super) fn doubt_about_request(
-    call: Call<'_>,
+    call: DifferingRequest<'_>,
     survey: &Survey<'_>,
-    expected: Outcome<'_>,
-    found: Outcome<'_>,
+    expected: AnswerKind<'_>,
+    found: AnswerKind<'_>,
 ) -> Option<&'static str> {
     let applies = |doubt: &&Doubt| doubt.conditions.iter().all(|it| holds(it, call, survey));
     let doubt = doubts_about(call.operation, expected, found).find(applies)?;
@@ -45,8 +45,8 @@ pub(super) fn doubt_about_request(
 
 fn doubts_about<'a>(
     operation: &'a str,
-    expected: Outcome<'a>,
-    found: Outcome<'a>,
+    expected: AnswerKind<'a>,
+    found: AnswerKind<'a>,
 ) -> impl Iterator<Item = &'static Doubt> + 'a {
     TABLE.doubts.iter().filter(move |doubt| {
         (doubt.operations.contains(&operation) || doubt.operations.contains(&COMMON))
@@ -56,7 +56,7 @@ fn doubts_about<'a>(
 }
 
 /// Whether a request meets a condition. It never meets a [`Proviso`], which is the name of no member.
-fn holds(condition: &str, call: Call<'_>, survey: &Survey<'_>) -> bool {
+fn holds(condition: &str, call: DifferingRequest<'_>, survey: &Survey<'_>) -> bool {
     match condition {
         "any" => true,
         "null" => survey.irregularities.contains(&Irregularity::Null),

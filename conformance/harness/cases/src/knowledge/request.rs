@@ -45,7 +45,7 @@ pub(super) enum Irregularity {
 
 /// Why no service may accept a request, whatever its tables have.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Fault {
+pub(super) enum RequestFlaw {
     /// The name of a row in the section `faults`.
     Named(&'static str),
     /// The path of the member that is wrong.
@@ -168,24 +168,24 @@ impl<'r> Survey<'r> {
     }
 
     /// The first fault of the `request` that was surveyed.
-    pub fn fault(&self, operation: &str, request: &Value) -> Option<Fault> {
+    pub fn fault(&self, operation: &str, request: &Value) -> Option<RequestFlaw> {
         let parsed = Request::parse(
             Operation::from_name(operation)?,
             request.to_string().as_bytes(),
         );
         if parsed.is_err_and(|it| it.code == ErrorCode::ValidationException) {
-            return Some(Fault::Named("constraint"));
+            return Some(RequestFlaw::Named("constraint"));
         }
         let mut values = self.attribute_values.iter();
         if let Some(name) = values.find_map(|it| fault_of_value(it)) {
-            return Some(Fault::Named(name));
+            return Some(RequestFlaw::Named(name));
         }
         for (path, structure) in &self.structures {
             if is_too_large(structure.at("Item")) {
-                return Some(Fault::Named("size"));
+                return Some(RequestFlaw::Named("size"));
             }
             if let Some(name) = member_with_wrong_expression(structure) {
-                return Some(Fault::Member(joined(path, name)));
+                return Some(RequestFlaw::Member(joined(path, name)));
             }
         }
         None

@@ -18,11 +18,11 @@ pub(super) const COMMON: &str = "common";
     clippy::expect_used,
     reason = "the text is embedded, and a test reads it"
 )]
-pub(crate) static TABLE: LazyLock<Table> =
-    LazyLock::new(|| Table::parse(TEXT).expect("corpus/api/fields.txt is valid"));
+pub(crate) static TABLE: LazyLock<KnowledgeTable> =
+    LazyLock::new(|| KnowledgeTable::parse(TEXT).expect("corpus/api/fields.txt is valid"));
 
 #[derive(Debug, Default)]
-pub(crate) struct Table {
+pub(crate) struct KnowledgeTable {
     pub sections: Vec<Section>,
     pub doubts: Vec<Doubt>,
     pub changes: Vec<Change>,
@@ -51,7 +51,7 @@ pub(crate) enum Topic {
 /// How the value of a field is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Class {
+pub(crate) enum FieldClass {
     Equal,
     Count,
     Status,
@@ -89,10 +89,10 @@ pub(crate) enum Presence {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Row {
+pub(crate) struct KnowledgeRow {
     /// Below the root of its section, without the indices of lists.
     pub path: &'static str,
-    pub class: Class,
+    pub class: FieldClass,
     pub presence: Presence,
     /// For an undocumented member, the record that has it.
     pub clause: &'static str,
@@ -110,7 +110,7 @@ pub(crate) struct Section {
     /// The first word of its heading. For a recovery, that is what its fields describe, such as `backup`.
     pub subject: &'static str,
     pub roots: Vec<Root>,
-    pub rows: Vec<Row>,
+    pub rows: Vec<KnowledgeRow>,
 }
 
 /// A place that has the fields of a section.
@@ -167,10 +167,10 @@ impl Line {
     }
 }
 
-impl Row {
+impl KnowledgeRow {
     /// Its clause. An undocumented member has none.
     pub fn rule(&self) -> Option<&'static str> {
-        (self.class != Class::Undocumented).then_some(self.clause)
+        (self.class != FieldClass::Undocumented).then_some(self.clause)
     }
 
     fn parse(topic: Topic, line: &Line) -> Option<Self> {
@@ -182,7 +182,7 @@ impl Row {
         };
         let mut row = Self {
             path: words.first()?,
-            class: Class::Equal,
+            class: FieldClass::Equal,
             presence: Presence::Optional,
             clause: "",
             alternatives,
@@ -192,7 +192,7 @@ impl Row {
         let is_of_response = matches!(topic, Topic::Recovery | Topic::Response);
         match *words {
             [_, "undocumented", record] if is_of_response => {
-                row.class = Class::Undocumented;
+                row.class = FieldClass::Undocumented;
                 row.clause = record;
             }
             [_, class, presence, clause] if is_of_response => {
@@ -213,9 +213,9 @@ impl Row {
 
 impl Section {
     /// The row of a field, or else that of the nearest structure around it.
-    pub fn row(&self, path: &str) -> Option<&Row> {
-        let covers = |row: &&Row| match below(path, row.path) {
-            Some(rest) => rest.is_empty() || row.class != Class::Entries,
+    pub fn row(&self, path: &str) -> Option<&KnowledgeRow> {
+        let covers = |row: &&KnowledgeRow| match below(path, row.path) {
+            Some(rest) => rest.is_empty() || row.class != FieldClass::Entries,
             None => false,
         };
         self.rows
@@ -283,7 +283,7 @@ impl Change {
     }
 }
 
-impl Table {
+impl KnowledgeTable {
     /// # Errors
     /// The first line that cannot be read.
     fn parse(text: &'static str) -> Result<Self, &'static str> {
@@ -311,7 +311,7 @@ impl Table {
                 self.parts
                     .extend(members.iter().map(|member| (*structure, *member)));
             }
-            topic => section.rows.push(Row::parse(topic, &line)?),
+            topic => section.rows.push(KnowledgeRow::parse(topic, &line)?),
         }
         Some(())
     }
@@ -333,7 +333,7 @@ pub(super) fn below<'p>(path: &'p str, outer: &str) -> Option<&'p str> {
 /// A row, with the whole path of its subject in one operation.
 pub(super) struct Placed {
     pub path: String,
-    pub row: &'static Row,
+    pub row: &'static KnowledgeRow,
 }
 
 /// The rows about each topic and operation, in the order of the file.
@@ -363,7 +363,7 @@ pub(super) fn rows_of(topic: Topic, operation: &str) -> &'static [Placed] {
 }
 
 /// The row of a member, or else that of the nearest member around it. A structure that has neither takes the first row inside it.
-pub(super) fn row(topic: Topic, operation: &str, path: &str) -> Option<&'static Row> {
+pub(super) fn row(topic: Topic, operation: &str, path: &str) -> Option<&'static KnowledgeRow> {
     let rows = rows_of(topic, operation);
     let around = rows.iter().filter(|it| below(path, &it.path).is_some());
     let nearest = around.max_by_key(|it| it.path.len());
@@ -371,7 +371,7 @@ pub(super) fn row(topic: Topic, operation: &str, path: &str) -> Option<&'static 
     Some(nearest.or_else(first_inside)?.row)
 }
 
-pub(super) fn row_of_error(operation: &str, name: &str) -> Option<&'static Row> {
+pub(super) fn row_of_error(operation: &str, name: &str) -> Option<&'static KnowledgeRow> {
     row(Topic::Errors, operation, name).or_else(|| row(Topic::Errors, COMMON, name))
 }
 

@@ -9,7 +9,7 @@ use lookback_protocol::shape;
 use serde_json::{Value, json};
 
 use super::api::members;
-use super::table::{COMMON, Class, Row, TABLE, Topic, below, rows_of};
+use super::table::{COMMON, FieldClass, KnowledgeRow, TABLE, Topic, below, rows_of};
 use super::*;
 use crate::corpus::Strength;
 
@@ -18,11 +18,11 @@ mod citation;
 mod differences;
 mod weight;
 
-fn row_of(subject: &Subject) -> Option<&'static Row> {
+fn row_of(subject: &ApiSubject) -> Option<&'static KnowledgeRow> {
     match subject {
-        Subject::Request { operation, path } => table::row(Topic::Request, operation, path),
-        Subject::Response { operation, path } => table::row(Topic::Response, operation, path),
-        Subject::Error { operation, name } => table::row_of_error(operation, name),
+        ApiSubject::Request { operation, path } => table::row(Topic::Request, operation, path),
+        ApiSubject::Response { operation, path } => table::row(Topic::Response, operation, path),
+        ApiSubject::Error { operation, name } => table::row_of_error(operation, name),
     }
 }
 
@@ -95,7 +95,8 @@ fn is_listed(topic: Topic, operation: &str, path: &str, structure: &str) -> bool
     let name = path.rsplit('/').next().unwrap();
     let is_part = TABLE.parts.contains(&(structure, name));
     rows.iter().any(|placed| {
-        let is_around = below(path, &placed.path).is_some() && placed.row.class != Class::Entries;
+        let is_around =
+            below(path, &placed.path).is_some() && placed.row.class != FieldClass::Entries;
         below(&placed.path, path).is_some() || (is_around && is_part)
     })
 }
@@ -165,12 +166,12 @@ fn every_row_is_about_something_in_each_place_of_its_section() {
                 let path = api::joined(root.path, row.path);
                 let whole_path = api::joined(root.name, &path);
                 let subject = match section.topic {
-                    Topic::Request => Subject::Request { operation, path },
-                    Topic::Errors => Subject::Error {
+                    Topic::Request => ApiSubject::Request { operation, path },
+                    Topic::Errors => ApiSubject::Error {
                         operation,
                         name: path,
                     },
-                    _ => Subject::Response { operation, path },
+                    _ => ApiSubject::Response { operation, path },
                 };
                 let is_in_file = files.iter().any(|it| below(it, &whole_path).is_some());
                 assert!(subjects.contains(&subject) || is_in_file, "{subject}");
@@ -183,7 +184,7 @@ fn every_row_is_about_something_in_each_place_of_its_section() {
 fn every_member_that_may_change_is_one_of_its_response() {
     let subjects = subjects();
     for change in &TABLE.changes {
-        let subject = Subject::Response {
+        let subject = ApiSubject::Response {
             operation: change.root.name.to_owned(),
             path: api::joined(change.root.path, change.member),
         };
@@ -199,7 +200,7 @@ fn every_rule_has_evidence_and_names_its_member_or_error() {
         for row in section
             .rows
             .iter()
-            .filter(|it| it.class != Class::Undocumented)
+            .filter(|it| it.class != FieldClass::Undocumented)
         {
             let clause = &corpus.clauses[row.clause];
             let is_guess = matches!(clause.strength, Strength::Inferred | Strength::Ambiguous);

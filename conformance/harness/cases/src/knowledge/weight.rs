@@ -11,7 +11,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::citation::rule_of_manifest;
-use super::{Ruling, clause, is_unknown_member, rule_of_loss};
+use super::{RowRuling, clause, is_unknown_member, rule_of_loss};
 use crate::corpus::Strength;
 use crate::finding::{Finding, StepKind, Tier, Wanted};
 
@@ -65,7 +65,7 @@ impl Weight {
     }
 }
 
-impl Ruling {
+impl RowRuling {
     pub fn weight(self) -> Weight {
         match self {
             Self::Rule(id) if clause(id).is_some_and(|it| it.strength.is_weak()) => Weight::Weak,

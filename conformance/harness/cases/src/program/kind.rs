@@ -2,7 +2,7 @@
 
 /// What a program is for. It follows from the id of its case, so a case has the same kind whenever it is loaded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Kind {
+pub enum ProgramKind {
     /// Any program outside the catalogue's `data-*` groups: a case that tests one clause, a user's case, or a drawn program.
     #[default]
     Plain,
@@ -12,7 +12,7 @@ pub enum Kind {
     Fixed,
 }
 
-impl Kind {
+impl ProgramKind {
     /// The only place that reads a kind from an id. It serves loaded cases, and stored reports, which have nothing but ids.
     pub fn of_id(id: &str) -> Self {
         if !id.starts_with("data-") {

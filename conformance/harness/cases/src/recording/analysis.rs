@@ -15,7 +15,7 @@ use lookback_reference::{Choices, Settings};
 use regex::Regex;
 use serde_json::Value;
 
-use super::events::{CONTROL_STEP, Event, last_attempt_events};
+use super::events::{CONTROL_STEP, RecordedEvent, last_attempt_events};
 use crate::case::Case;
 use crate::journal::wire::{Received, RecordedRequest};
 use crate::recording::JournalWriter;
@@ -59,7 +59,7 @@ pub(super) struct CaseAnalysis {
 
 impl CaseAnalysis {
     /// Analyses the result and the recorded events of a case, and runs the case on the reference model for comparison.
-    pub async fn of(case: &Case, run: &CaseResult, recorded: &[Event]) -> Self {
+    pub async fn of(case: &Case, run: &CaseResult, recorded: &[RecordedEvent]) -> Self {
         let mut analysis = Self {
             failure: run.failure.as_ref().map(crate::words::summary),
             ..Self::default()
@@ -100,7 +100,7 @@ impl CaseAnalysis {
 }
 
 /// Runs a case on the reference model, and records that.
-async fn events_on_model(case: &Case, recorded: &[Event]) -> Vec<Event> {
+async fn events_on_model(case: &Case, recorded: &[RecordedEvent]) -> Vec<RecordedEvent> {
     let model = Model::new(Settings {
         choices: Choices::typical(),
         ..Settings::default()
@@ -118,12 +118,12 @@ async fn events_on_model(case: &Case, recorded: &[Event]) -> Vec<Event> {
 }
 
 /// The last DynamoDB exchange of each step and operation.
-fn last_answers(events: &[Event]) -> BTreeMap<(&str, &str), (&RecordedRequest, &Received)> {
+fn last_answers(events: &[RecordedEvent]) -> BTreeMap<(&str, &str), (&RecordedRequest, &Received)> {
     let (mut answers, mut step) = (BTreeMap::new(), "");
     for event in last_attempt_events(events) {
         match event {
-            Event::Step(name) => step = name,
-            Event::Exchange {
+            RecordedEvent::Step(name) => step = name,
+            RecordedEvent::Exchange {
                 request,
                 answer: Ok(answer),
             } if !request.operation.starts_with("s3:") && step != CONTROL_STEP => {

@@ -13,7 +13,7 @@ pub(crate) const CONTROL_STEP: &str = "control";
 /// One entry in the log of a case.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub(crate) enum Event {
+pub(crate) enum RecordedEvent {
     /// The case starts, or starts again. The last attempt decides its verdict.
     Attempt,
     /// The following exchanges belong to this step.
@@ -28,7 +28,7 @@ pub(crate) enum Event {
     CleanUp,
 }
 
-impl Event {
+impl RecordedEvent {
     /// Its value, if it is the input with this name.
     pub fn input(&self, name: &str) -> Option<&Value> {
         match self {
@@ -38,21 +38,23 @@ impl Event {
     }
 }
 
-pub(super) fn events(journal: Journal) -> Vec<Event> {
-    let mut events = vec![Event::Attempt];
+pub(super) fn events(journal: Journal) -> Vec<RecordedEvent> {
+    let mut events = vec![RecordedEvent::Attempt];
     for (step, fact) in journal.into_entries() {
         match fact {
             Fact::Call(call) => {
                 match call.sender {
-                    Sender::Step => events.push(Event::Step(step.name())),
-                    Sender::Control => events.push(Event::Step(CONTROL_STEP.to_owned())),
+                    Sender::Step => events.push(RecordedEvent::Step(step.name())),
+                    Sender::Control => events.push(RecordedEvent::Step(CONTROL_STEP.to_owned())),
                     Sender::Other => {}
                 }
                 let wire = call.wire.map(|it| *it);
-                events.extend(wire.map(|(request, answer)| Event::Exchange { request, answer }));
+                events.extend(
+                    wire.map(|(request, answer)| RecordedEvent::Exchange { request, answer }),
+                );
             }
-            Fact::Input(name, value) => events.push(Event::Input(name, value)),
-            Fact::CleanUp => events.push(Event::CleanUp),
+            Fact::Input(name, value) => events.push(RecordedEvent::Input(name, value)),
+            Fact::CleanUp => events.push(RecordedEvent::CleanUp),
             _ => {}
         }
     }
@@ -60,9 +62,13 @@ pub(super) fn events(journal: Journal) -> Vec<Event> {
 }
 
 /// The events that decide the verdict: those of the last attempt, without its clean-up.
-pub(crate) fn last_attempt_events(events: &[Event]) -> impl Iterator<Item = &Event> {
-    let last = events.rsplit(|it| matches!(it, Event::Attempt)).next();
+pub(crate) fn last_attempt_events(
+    events: &[RecordedEvent],
+) -> impl Iterator<Item = &RecordedEvent> {
+    let last = events
+        .rsplit(|it| matches!(it, RecordedEvent::Attempt))
+        .next();
     last.into_iter()
         .flatten()
-        .take_while(|it| !matches!(it, Event::CleanUp))
+        .take_while(|it| !matches!(it, RecordedEvent::CleanUp))
 }

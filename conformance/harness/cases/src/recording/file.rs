@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::JournalWriter;
-use super::events::Event;
+use super::events::RecordedEvent;
 use super::redact::Redactor;
 use crate::case::Case;
 use crate::finding::Verdict;
@@ -76,7 +76,7 @@ pub(crate) struct RecordedCase {
     /// The case as it ran, so that the entry outlives a change of the catalogue. Version 1 lacks it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<Box<RawValue>>,
-    pub events: Vec<Event>,
+    pub events: Vec<RecordedEvent>,
 }
 
 /// Appends each finished case to a file, so that a killed run keeps the earlier ones.

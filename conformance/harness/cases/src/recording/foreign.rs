@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_client::adapt_headers;
 use serde_json::Value;
 
-use super::events::Event;
+use super::events::RecordedEvent;
 use crate::journal::wire::RecordedBody;
 use crate::json::Json;
 
@@ -117,9 +117,9 @@ fn edit(body: &mut RecordedBody, change: impl FnOnce(&mut Value)) {
 }
 
 /// Hides the foreign names in the events of a case. Those of the run begin with `prefix`.
-pub(super) fn hide(events: &mut [Event], prefix: &str) {
+pub(super) fn hide(events: &mut [RecordedEvent], prefix: &str) {
     let mut listings = Vec::from_iter(events.iter_mut().filter_map(|it| match it {
-        Event::Exchange { request, answer } if request.operation.starts_with("List") => {
+        RecordedEvent::Exchange { request, answer } if request.operation.starts_with("List") => {
             Some((request, answer))
         }
         _ => None,

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use crate::journal::wire::{Received, RecordedRequest};
-use crate::journal::{Call, Fact, Sender};
+use crate::journal::{Fact, Sender, SentCall};
 use crate::recording::JournalWriter;
 
 /// A target whose requests and responses are recorded, or replayed from a recording.
@@ -43,7 +43,7 @@ impl JournalledTarget<'_> {
             return playback.answer(&request);
         }
         let answer = live.await;
-        self.journal.note(Fact::Call(Call {
+        self.journal.note(Fact::Call(SentCall {
             sender: Sender::Other,
             operation: request.operation.clone(),
             is_ok: answer.as_ref().is_ok_and(|it| it.status == 200),

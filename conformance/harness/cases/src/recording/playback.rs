@@ -6,13 +6,13 @@ use lookback_client::Unreachable;
 use lookback_client::s3::S3Error;
 use serde::de::DeserializeOwned;
 
-use super::events::Event;
+use super::events::RecordedEvent;
 use super::redact::without_accounts;
 use crate::journal::wire::{Received, RecordedBody, RecordedRequest};
 
 #[derive(Debug)]
 pub(crate) struct Playback {
-    pub events: VecDeque<Event>,
+    pub events: VecDeque<RecordedEvent>,
     /// The first request or input of the replay that the recording does not contain.
     pub divergence: Option<String>,
 }
@@ -20,7 +20,7 @@ pub(crate) struct Playback {
 impl Playback {
     /// The position of the input with this name, if it comes before the next request.
     pub fn next_input(&self, name: &str) -> Option<usize> {
-        let is_early = |it: &&Event| !matches!(it, Event::Exchange { .. });
+        let is_early = |it: &&RecordedEvent| !matches!(it, RecordedEvent::Exchange { .. });
         let mut events = self.events.iter().take_while(is_early);
         events.position(|it| it.input(name).is_some())
     }
@@ -41,10 +41,12 @@ impl Playback {
     pub fn answer(&mut self, sent: &RecordedRequest) -> Result<Received, S3Error> {
         while let Some(event) = self.events.pop_front() {
             match event {
-                Event::Exchange { request, answer } if is_same(&request, sent) => return answer,
-                Event::Exchange { .. } => break,
+                RecordedEvent::Exchange { request, answer } if is_same(&request, sent) => {
+                    return answer;
+                }
+                RecordedEvent::Exchange { .. } => break,
                 // The recorded run waited before its next request and the case no longer does, so that response does not apply.
-                Event::Input(name, _) if name == "wait_s" => break,
+                RecordedEvent::Input(name, _) if name == "wait_s" => break,
                 _ => {}
             }
         }

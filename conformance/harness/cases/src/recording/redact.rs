@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use super::events::Event;
+use super::events::RecordedEvent;
 use super::foreign::for_each_text;
 use crate::journal::wire::{Received, RecordedBody, RecordedRequest};
 use crate::json::Json;
@@ -141,18 +141,18 @@ impl Redactor {
     }
 
     /// Redacts the events in place. `case_text` is the text of the case, whose own made-up keys and accounts are kept.
-    pub fn redact_events(&mut self, events: &mut [Event], case_text: &str) {
+    pub fn redact_events(&mut self, events: &mut [RecordedEvent], case_text: &str) {
         for event in events.iter() {
             match event {
                 // ARNs inside items are test data.
-                Event::Exchange { request, answer }
+                RecordedEvent::Exchange { request, answer }
                     if let Ok(answer) = answer
                         && let RecordedBody::Text(text) = &answer.body
                         && !request.carries_items() =>
                 {
                     self.register_accounts(text, case_text)
                 }
-                Event::Input(_, value) => {
+                RecordedEvent::Input(_, value) => {
                     if let Some(account) = value.text("account") {
                         self.register_accounts(&format!("arn::::{account}:"), "");
                     }
@@ -163,7 +163,7 @@ impl Redactor {
         let mut checksums = Vec::new();
         for event in events.iter_mut() {
             match event {
-                Event::Exchange { request, answer } => {
+                RecordedEvent::Exchange { request, answer } => {
                     request.address = self.mask_accounts(&request.address);
                     if let RecordedBody::Text(text) = &request.body {
                         request.body = RecordedBody::Text(self.mask_accounts(text));
@@ -177,10 +177,10 @@ impl Redactor {
                         }
                     }
                 }
-                Event::Input(_, value) if value.is_object() => {
+                RecordedEvent::Input(_, value) if value.is_object() => {
                     map_strings(value, &mut |text| self.mask_accounts(text))
                 }
-                Event::Step(step) => *step = self.mask_accounts(step),
+                RecordedEvent::Step(step) => *step = self.mask_accounts(step),
                 _ => {}
             }
         }

@@ -4,7 +4,7 @@ use lookback_client::Target;
 use lookback_in_process::model::Model;
 use serde_json::json;
 
-use super::events::Event;
+use super::events::RecordedEvent;
 use super::*;
 use crate::case::{Case, load};
 use crate::journal::Fact;
@@ -150,7 +150,7 @@ fn redaction_keeps_other_arns_in_items_and_leaves_a_wrong_checksum_wrong() {
             "answer": { "Ok": { "status": 200, "headers": [["x-amz-crc32", (crc32fast::hash(body.as_bytes()) ^ checksum_corruption).to_string()]], "body": body, "latency_ms": 0 } },
         } }])
         };
-        let mut events: Vec<Event> = serde_json::from_value(exchange(body)).unwrap();
+        let mut events: Vec<RecordedEvent> = serde_json::from_value(exchange(body)).unwrap();
         Redactor::new("arn:aws:iam::210987654321:root", "444455556666")
             .redact_events(&mut events, "");
         assert_eq!(

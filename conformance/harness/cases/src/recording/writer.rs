@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use tokio::sync::OnceCell;
 
-use super::events::{Event, events, last_attempt_events};
+use super::events::{RecordedEvent, events, last_attempt_events};
 use super::playback::Playback;
 use crate::finding::StepId;
 use crate::journal::{Fact, Journal};
@@ -30,7 +30,7 @@ impl JournalWriter {
         }
     }
 
-    pub fn replaying(events: &[Event]) -> Self {
+    pub fn replaying(events: &[RecordedEvent]) -> Self {
         let events = without_former_requests(last_attempt_events(events).cloned().collect());
         let divergence = None;
         Self {
@@ -69,7 +69,7 @@ impl JournalWriter {
         }
     }
 
-    pub fn into_events(self) -> Vec<Event> {
+    pub fn into_events(self) -> Vec<RecordedEvent> {
         // The loss of its service may have cut the last attempt short.
         self.end_attempt();
         let journals = self.recorded.and_then(|it| it.into_inner().ok());

@@ -12,7 +12,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use super::error::ResumeError;
-use super::state::State;
+use super::state::RunProgress;
 
 /// The format version. It increases when a field is removed or changes its meaning.
 pub const VERSION: u64 = 3;
@@ -86,7 +86,7 @@ impl StateFile {
     ///
     /// # Errors
     /// The file is unreadable, damaged, not a state file, or of a newer version.
-    pub fn read(&self) -> Result<Option<State>, ResumeError> {
+    pub fn read(&self) -> Result<Option<RunProgress>, ResumeError> {
         match lookback_command::read(&self.path) {
             Ok(text) => parse(&self.path, text.as_bytes()).map(Some),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -98,7 +98,7 @@ impl StateFile {
     ///
     /// # Errors
     /// The write fails; the previous state remains.
-    pub fn write(&self, state: &State) -> Result<(), ResumeError> {
+    pub fn write(&self, state: &RunProgress) -> Result<(), ResumeError> {
         let text = text(state).map_err(|error| self.io_error(&error.into()))?;
         let text = lookback_command::hide_secrets(&text);
         let written = lookback_command::replace(&self.path, text.as_bytes());
@@ -119,7 +119,7 @@ fn with_suffix(path: &Path, ending: &str) -> PathBuf {
     PathBuf::from(name)
 }
 
-fn text(state: &State) -> Result<String, serde_json::Error> {
+fn text(state: &RunProgress) -> Result<String, serde_json::Error> {
     serde_json::to_string_pretty(&Envelope {
         format: FORMAT.to_owned(),
         version: VERSION,
@@ -129,7 +129,7 @@ fn text(state: &State) -> Result<String, serde_json::Error> {
 }
 
 /// Parses a file. The checksum of versions 1 and 2 is ignored.
-fn parse(path: &Path, bytes: &[u8]) -> Result<State, ResumeError> {
+fn parse(path: &Path, bytes: &[u8]) -> Result<RunProgress, ResumeError> {
     let path = path.to_owned();
     let damaged = |error: serde_json::Error| ResumeError::Damaged {
         path: path.clone(),
@@ -152,7 +152,7 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<State, ResumeError> {
             known: VERSION,
         });
     }
-    let file: Envelope<State> = lookback_files::json::parse(bytes).map_err(damaged)?;
+    let file: Envelope<RunProgress> = lookback_files::json::parse(bytes).map_err(damaged)?;
     Ok(file.state)
 }
 

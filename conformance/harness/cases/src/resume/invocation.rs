@@ -11,7 +11,7 @@ use crate::corpus::Corpus;
 use crate::finding::{Blamed, Finding, Findings, Got, StepId, StepKind, Wanted};
 use crate::resume::ResumeStore;
 use crate::resume::file::StateFile;
-use crate::resume::state::{Entry, ExistingTable, Stage, State};
+use crate::resume::state::{CaseProgress, ExistingTable, RunProgress, Stage};
 use crate::run::{CaseResult, Options, format_timestamp, is_gone};
 
 fn write_error(why: String) -> CommandError {
@@ -22,7 +22,7 @@ fn write_error(why: String) -> CommandError {
 ///
 /// # Errors
 /// The file is missing, locked, damaged or not a state file.
-pub fn read(path: &Path) -> Result<(StateFile, State), CommandError> {
+pub fn read(path: &Path) -> Result<(StateFile, RunProgress), CommandError> {
     if !path.is_file() {
         return Err(CommandError(format!(
             "--resume {}: there is no such file; give the FILE of a check --resume",
@@ -188,7 +188,7 @@ pub fn finish(store: &ResumeStore) -> Result<String, CommandError> {
     let due_s = state.suspended().map(|(.., waiting)| waiting.due_s);
     let first_due_s = due_s.min_by(f64::total_cmp);
     // An `Open` case has changed nothing yet, and a `Begun` one was interrupted.
-    let is_unjudged = |it: &&Entry| matches!(it.stage, Stage::Open | Stage::Begun);
+    let is_unjudged = |it: &&CaseProgress| matches!(it.stage, Stage::Open | Stage::Begun);
     let without_verdict = state.cases.values().filter(is_unjudged).count();
     let mut text = String::new();
     if let Some(first_due_s) = first_due_s {

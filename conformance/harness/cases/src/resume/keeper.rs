@@ -12,7 +12,7 @@ use lookback_client::ledger::Ledger;
 
 use super::error::ResumeError;
 use super::file::StateFile;
-use super::state::{Entry, Stage, State, TargetIdentity, Waiting, hash};
+use super::state::{CaseProgress, RunProgress, Stage, TargetIdentity, Waiting, hash};
 use super::{CreatedResources, carried};
 use crate::case::Case;
 use crate::corpus::Corpus;
@@ -32,7 +32,7 @@ pub struct ResumeStore {
 
 #[derive(Debug, Default)]
 struct Inner {
-    state: State,
+    state: RunProgress,
     /// The first write error. All later updates fail with it.
     failure: Option<String>,
     /// The cases that this process has resumed.
@@ -49,9 +49,9 @@ impl ResumeStore {
     pub fn open(path: &Path, identity: &TargetIdentity) -> Result<Self, ResumeError> {
         let file = StateFile::lock(path)?;
         let state = file.read()?;
-        let state = state.unwrap_or_else(|| State {
+        let state = state.unwrap_or_else(|| RunProgress {
             about: identity.clone(),
-            ..State::default()
+            ..RunProgress::default()
         });
         for ((member, theirs), (_, ours)) in
             state.about.members().into_iter().zip(identity.members())
@@ -103,7 +103,7 @@ impl ResumeStore {
                 true => migrate(id, entry, today),
                 false => (
                     carried::unpack(id, &entry.case).map_err(|error| self.damaged(id, &*error))?,
-                    "this run keeps it as it was",
+                    "this run keeps it was",
                 ),
             };
             let change = today.map_or("is not in the catalogue", |_| "has changed");
@@ -147,7 +147,7 @@ impl ResumeStore {
     }
 
     /// A copy of the current state.
-    pub fn state(&self) -> State {
+    pub fn state(&self) -> RunProgress {
         lock(&self.inner).state.clone()
     }
 
@@ -352,12 +352,12 @@ impl ResumeStore {
         Ok(is_complete)
     }
 
-    fn update_entry(&self, id: &str, change: impl FnOnce(&mut Entry)) -> Result<(), String> {
+    fn update_entry(&self, id: &str, change: impl FnOnce(&mut CaseProgress)) -> Result<(), String> {
         self.update(|state| change(state.cases.entry(id.to_owned()).or_default()))
     }
 
     /// Applies a change, and writes the file if the state differs.
-    fn update(&self, change: impl FnOnce(&mut State)) -> Result<(), String> {
+    fn update(&self, change: impl FnOnce(&mut RunProgress)) -> Result<(), String> {
         let mut inner = lock(&self.inner);
         if let Some(failure) = &inner.failure {
             return Err(failure.clone());
@@ -377,9 +377,9 @@ impl ResumeStore {
     }
 }
 
-impl State {
+impl RunProgress {
     /// Each suspended case, by its id.
-    pub(super) fn suspended(&self) -> impl Iterator<Item = (&String, &Entry, &Waiting)> {
+    pub(super) fn suspended(&self) -> impl Iterator<Item = (&String, &CaseProgress, &Waiting)> {
         self.cases.iter().filter_map(|(id, it)| match &it.stage {
             Stage::Waiting(waiting) => Some((id, it, waiting)),
             _ => None,

@@ -1,6 +1,6 @@
 //! What a case has found wrong counts until the run is over, whatever ends or repeats the case.
 
-use super::state::{Entry, Stage};
+use super::state::{CaseProgress, Stage};
 use crate::finding::{Finding, Findings};
 use crate::stored::reason::restore_kinds;
 use crate::verdict::{CaseResult, Verdict};
@@ -16,7 +16,7 @@ fn has(findings: &[Finding], finding: &Finding) -> bool {
     findings.iter().any(is_same)
 }
 
-impl Entry {
+impl CaseProgress {
     pub(super) fn keep_findings(&mut self, failure: &Findings) {
         let mut new = failure.counted();
         // A check that was not made has no tier, and a later run may still make it.

@@ -10,12 +10,12 @@ use super::CreatedResources;
 use crate::bind::Bindings;
 use crate::case::Case;
 use crate::finding::Finding;
-use crate::stored::CaseRun;
+use crate::stored::StoredResult;
 use crate::verdict::{Observed, Throttles};
 
 /// The progress of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct State {
+pub struct RunProgress {
     /// The service under test.
     pub about: TargetIdentity,
     /// The resource name prefix of each invocation: `lb-r<run id>`.
@@ -23,7 +23,7 @@ pub struct State {
     /// Whether every case has a verdict, and the results were reported.
     pub finished: bool,
     /// The progress of each case, by id.
-    pub cases: BTreeMap<String, Entry>,
+    pub cases: BTreeMap<String, CaseProgress>,
     /// The throttles of all invocations.
     #[serde(default, skip_serializing_if = "Throttles::is_empty")]
     pub throttles: Throttles,
@@ -76,7 +76,7 @@ impl TargetIdentity {
 
 /// The saved progress of one case.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Entry {
+pub struct CaseProgress {
     /// The [`hash`] of the case when it started.
     pub hash: String,
     /// That case, packed. The files of earlier releases lack it.
@@ -107,7 +107,7 @@ pub enum Stage {
     /// The case is suspended.
     Waiting(Waiting),
     /// The case has finished with this result.
-    Judged(CaseRun),
+    Judged(StoredResult),
 }
 
 /// The saved state of a suspended case.

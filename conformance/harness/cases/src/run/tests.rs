@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{CaseResult, Options, TargetLost, Verdict, judge_case};
 use crate::case::{Case, load};
-use crate::stored::{CaseRun, converted};
+use crate::stored::{StoredResult, converted};
 
 mod export;
 mod fairness;
@@ -103,7 +103,7 @@ fn case(extra_fields: &str, steps: &str) -> Case {
 }
 
 /// Runs a case with `lb-r-7` as the prefix of its resource names.
-async fn try_run(scripted: &ScriptedTarget, case: &Case) -> Result<CaseRun, TargetLost> {
+async fn try_run(scripted: &ScriptedTarget, case: &Case) -> Result<StoredResult, TargetLost> {
     let options = Options {
         prefix: "lb-r".to_owned(),
         reconnect_pause: std::time::Duration::from_millis(1),
@@ -113,7 +113,7 @@ async fn try_run(scripted: &ScriptedTarget, case: &Case) -> Result<CaseRun, Targ
 }
 
 /// Runs a case that consists of these steps, given as a JSON array.
-async fn run_steps(scripted: &ScriptedTarget, steps: &str) -> CaseRun {
+async fn run_steps(scripted: &ScriptedTarget, steps: &str) -> StoredResult {
     try_run(scripted, &case("", steps)).await.unwrap()
 }
 
@@ -132,15 +132,15 @@ fn ok() -> ScriptedAnswer {
 }
 
 /// Runs a single ListTables that gets these responses.
-async fn list_tables<const N: usize>(answers: [ScriptedAnswer; N]) -> CaseRun {
+async fn list_tables<const N: usize>(answers: [ScriptedAnswer; N]) -> StoredResult {
     run_steps(&ScriptedTarget::new(answers), LIST_TABLES_STEPS).await
 }
 
-async fn run_with(target: &dyn Target, case: &Case, options: &Options) -> CaseRun {
+async fn run_with(target: &dyn Target, case: &Case, options: &Options) -> StoredResult {
     (&judge_case(target, case, 1, options).await.unwrap()).into()
 }
 
-async fn run_all(target: Arc<dyn Target>, cases: &[&Case], options: &Options) -> Vec<CaseRun> {
+async fn run_all(target: Arc<dyn Target>, cases: &[&Case], options: &Options) -> Vec<StoredResult> {
     let mut runs = Vec::new();
     for (number, case) in cases.iter().enumerate() {
         runs.push(judge_case(&*target, case, number, options).await.unwrap());

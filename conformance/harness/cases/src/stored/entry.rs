@@ -17,7 +17,7 @@ const ALL: &str = "all";
 
 /// What is the same of a finding in every run.
 #[derive(Clone, Debug)]
-pub struct Entry {
+pub struct KnownFinding {
     /// `None` for a check that could not be made.
     pub tier: Option<Tier>,
     pub blamed: Blamed,
@@ -34,7 +34,7 @@ pub struct Entry {
     detail: String,
 }
 
-impl Entry {
+impl KnownFinding {
     /// A listed item that is changed has two: one for the missing, and one for the extra item.
     pub fn all_of(finding: &Finding) -> Vec<Self> {
         let is_data = finding.tier() == Some(Tier::Data);

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::finding::reads_items;
 use crate::journal::wire::{Received, RecordedRequest};
 use crate::recording::JournalWriter;
-use crate::recording::events::Event;
+use crate::recording::events::RecordedEvent;
 use crate::recording::file::{Header, RecordedCase};
 use crate::transcript::Omissions;
 use crate::verdict::{CaseResult, Verdict};
@@ -63,14 +63,14 @@ impl JournalWriter {
     pub fn reads_on_in(&self, step: &str) -> bool {
         let playback = self.playback();
         let events = playback.iter().flat_map(|it| &it.events);
-        let mut next = events.filter(|it| !matches!(it, Event::Input(..)));
-        matches!((next.next(), next.next()), (Some(Event::Step(name)), Some(Event::Exchange { request, .. }))
+        let mut next = events.filter(|it| !matches!(it, RecordedEvent::Input(..)));
+        matches!((next.next(), next.next()), (Some(RecordedEvent::Step(name)), Some(RecordedEvent::Exchange { request, .. }))
             if name == step && reads_items(&request.operation))
     }
 }
 
 /// Releases up to 0.3.0 read other controls, and too late to acquit a path.
-pub(crate) fn without_former_requests(events: Vec<Event>) -> VecDeque<Event> {
+pub(crate) fn without_former_requests(events: Vec<RecordedEvent>) -> VecDeque<RecordedEvent> {
     let events = without_waits_for_neighbours(events);
     let has_flag = |flag| events.iter().any(|it| it.input(flag).is_some());
     match has_flag("has_controls") && !has_flag("reads_controls") {
@@ -80,12 +80,14 @@ pub(crate) fn without_former_requests(events: Vec<Event>) -> VecDeque<Event> {
 }
 
 /// Release 0.2.0 waited for the other exports under a prefix before it read the files of one.
-fn without_waits_for_neighbours(mut events: Vec<Event>) -> Vec<Event> {
+fn without_waits_for_neighbours(mut events: Vec<RecordedEvent>) -> Vec<RecordedEvent> {
     let mut is_waiting = false;
     events.retain(|event| {
         match event {
-            Event::Input(name, _) => is_waiting |= name == "awaits_neighbours",
-            Event::Exchange { request, .. } => is_waiting &= request.operation == "DescribeExport",
+            RecordedEvent::Input(name, _) => is_waiting |= name == "awaits_neighbours",
+            RecordedEvent::Exchange { request, .. } => {
+                is_waiting &= request.operation == "DescribeExport"
+            }
             _ => {}
         }
         !is_waiting
@@ -94,7 +96,7 @@ fn without_waits_for_neighbours(mut events: Vec<Event>) -> Vec<Event> {
 }
 
 /// In release 0.3.0, a control was a Scan that followed a flag, or followed the requests of the step whose items were wrong.
-fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
+fn without_late_controls(events: Vec<RecordedEvent>) -> VecDeque<RecordedEvent> {
     let mut kept = VecDeque::new();
     // The events since the last request. The next request decides which of them stay.
     let mut pending = Vec::new();
@@ -104,18 +106,18 @@ fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
     let mut follows_control = false;
     for event in events {
         match &event {
-            Event::Step(name) if *name != step => {
+            RecordedEvent::Step(name) if *name != step => {
                 step.clone_from(name);
                 first_of_step = None;
                 follows_control = false;
             }
-            Event::Input(name, _) if name == "reads_control" => {
+            RecordedEvent::Input(name, _) if name == "reads_control" => {
                 is_flagged = true;
                 follows_control = false;
             }
             _ => {}
         }
-        let Event::Exchange { request, answer } = &event else {
+        let RecordedEvent::Exchange { request, answer } = &event else {
             pending.push(event);
             continue;
         };
@@ -127,7 +129,7 @@ fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
         match is_control {
             // What lies between two requests of a control is of its polls.
             true if follows_control => pending.clear(),
-            true => pending.retain(|it| !matches!(it, Event::Step(_))),
+            true => pending.retain(|it| !matches!(it, RecordedEvent::Step(_))),
             false => {
                 first_of_step.get_or_insert_with(|| request.clone());
                 pending.push(event);
@@ -167,9 +169,9 @@ fn field(body: &[u8], name: &str) -> Value {
 
 /// Leaves out the requests with which releases up to 0.2.0 repeated a comparison on a live table. They followed a flag, and
 /// belonged to the step that had just sent a request, or to the generated writes that came next.
-fn without_repetitions(mut events: Vec<Event>) -> VecDeque<Event> {
-    let is_flag = |event: &Event| {
-        let Event::Input(name, _) = event else {
+fn without_repetitions(mut events: Vec<RecordedEvent>) -> VecDeque<RecordedEvent> {
+    let is_flag = |event: &RecordedEvent| {
+        let RecordedEvent::Input(name, _) = event else {
             return false;
         };
         name.starts_with("reads_live_table") || name.starts_with("reads_source_")
@@ -180,17 +182,19 @@ fn without_repetitions(mut events: Vec<Event>) -> VecDeque<Event> {
             .first()
             .is_some_and(|it| it.input("reads_source_before_write").is_some());
         let step = before.iter().rev().find_map(|it| match it {
-            Event::Step(name) => Some(name),
+            RecordedEvent::Step(name) => Some(name),
             _ => None,
         });
-        let is_later = |it: &Event| match it {
-            Event::Exchange { request, .. } => is_before_writes && request.operation != "Scan",
-            Event::Step(name) => !is_before_writes && Some(name) != step,
+        let is_later = |it: &RecordedEvent| match it {
+            RecordedEvent::Exchange { request, .. } => {
+                is_before_writes && request.operation != "Scan"
+            }
+            RecordedEvent::Step(name) => !is_before_writes && Some(name) != step,
             _ => false,
         };
         let length = after.iter().take_while(|it| !is_later(it)).count();
         let mut repeated = after.iter().take(length);
-        let last_request = repeated.rposition(|it| matches!(it, Event::Exchange { .. }));
+        let last_request = repeated.rposition(|it| matches!(it, RecordedEvent::Exchange { .. }));
         events.drain(start..=start + last_request.unwrap_or(0));
     }
     events.into()

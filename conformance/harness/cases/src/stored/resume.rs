@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::case::Case;
-use crate::resume::state::{Entry, Stage, checksum, hash};
+use crate::resume::state::{CaseProgress, Stage, checksum, hash};
 
 /// Whether a case matches a saved checksum. Version 1 of the format hashed the whole case.
 pub(crate) fn is_unchanged(case: &Case, saved: &str) -> bool {
@@ -11,7 +11,11 @@ pub(crate) fn is_unchanged(case: &Case, saved: &str) -> bool {
 }
 
 /// Goes on with an entry whose case has changed to `today`, or is gone. Returns the case that stands for it, and what becomes of it.
-pub(crate) fn migrate(id: &str, entry: &mut Entry, today: Option<&Case>) -> (Case, &'static str) {
+pub(crate) fn migrate(
+    id: &str,
+    entry: &mut CaseProgress,
+    today: Option<&Case>,
+) -> (Case, &'static str) {
     let mut case = today.cloned().unwrap_or_else(|| Case::placeholder(id));
     let fate = match (&entry.stage, today) {
         (Stage::Judged(_), _) => {

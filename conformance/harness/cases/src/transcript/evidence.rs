@@ -7,11 +7,11 @@ use lookback_client::{Answer, Request};
 use super::bystanders::Bystander;
 use super::control::Control;
 use super::twin::Twin;
-use super::{Items, State, Transcript};
+use super::{KnownItems, State, Transcript};
 use crate::finding::StepId;
 
 #[derive(Debug)]
-pub enum Evidence {
+pub enum TableEvidence {
     /// A write of items, and whether it was accepted in the end.
     Wrote(Arc<Request>, bool),
     /// The response to the latest write, which was this request, is not the one that the case expects.
@@ -30,15 +30,15 @@ pub enum Evidence {
     Read(State, Option<Arc<Control>>),
     ReadTwin(Twin, Option<Arc<Control>>),
     /// What an imported table has to hold before its first write.
-    Imported(State, Arc<Items>),
+    Imported(State, Arc<KnownItems>),
 }
 
 impl Transcript {
-    pub fn follow(&mut self, step: &StepId, evidence: &Evidence) {
+    pub fn follow(&mut self, step: &StepId, evidence: &TableEvidence) {
         match evidence {
-            Evidence::Wrote(request, is_accepted) => self.note_write(request, *is_accepted),
-            Evidence::Misanswered(request) => self.note_misanswered(request),
-            Evidence::Answered(call, now_s) => {
+            TableEvidence::Wrote(request, is_accepted) => self.note_write(request, *is_accepted),
+            TableEvidence::Misanswered(request) => self.note_misanswered(request),
+            TableEvidence::Answered(call, now_s) => {
                 let (request, answer) = &**call;
                 if answer.is_ok() || answer.is_server_error() {
                     self.note_handover(request, step);
@@ -47,17 +47,19 @@ impl Transcript {
                     self.note_success(request, answer, *now_s);
                 }
             }
-            Evidence::Passed(bystanders) => self.note_bystanders(bystanders, step),
-            Evidence::Held => self.tables.iter_mut().for_each(|it| it.is_held = true),
-            Evidence::LagPassed => {
+            TableEvidence::Passed(bystanders) => self.note_bystanders(bystanders, step),
+            TableEvidence::Held => self.tables.iter_mut().for_each(|it| it.is_held = true),
+            TableEvidence::LagPassed => {
                 for table in &mut self.tables {
                     table.recoverable_from = table.recoverable_from.map(|_| table.spans.len() - 1);
                 }
             }
-            Evidence::Ended(state, ended_s, expire) => self.end(*state, *ended_s, *expire),
-            Evidence::Read(state, control) => self.note_reading(*state, control.clone()),
-            Evidence::ReadTwin(twin, control) => drop(self.twins.insert(*twin, control.clone())),
-            Evidence::Imported(state, items) => {
+            TableEvidence::Ended(state, ended_s, expire) => self.end(*state, *ended_s, *expire),
+            TableEvidence::Read(state, control) => self.note_reading(*state, control.clone()),
+            TableEvidence::ReadTwin(twin, control) => {
+                drop(self.twins.insert(*twin, control.clone()))
+            }
+            TableEvidence::Imported(state, items) => {
                 if let Some(table) = self.tables.get_mut(state.table) {
                     table.revise();
                     table.writes.imported = Some(items.clone());

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::filter::Filter;
 use super::twin::{definition_of, names_table, with_index_updates};
 use super::writes::writes_items;
-use super::{Source, Span, State, Table, Transcript};
+use super::{CopySource, Span, State, Table, Transcript};
 use crate::finding::RecoveryPath;
 use crate::json::Json;
 
@@ -43,7 +43,7 @@ impl Table {
     }
 }
 
-impl Source {
+impl CopySource {
     fn of(input: &Value, path: RecoveryPath, states: Vec<State>) -> Self {
         Self {
             path,
@@ -147,7 +147,7 @@ impl Transcript {
                 self.add_restored(
                     caller,
                     input,
-                    Source::of(input, RecoveryPath::PointInTime, states),
+                    CopySource::of(input, RecoveryPath::PointInTime, states),
                 );
             }
             "RestoreTableFromBackup" => {
@@ -156,18 +156,22 @@ impl Transcript {
                     Some(states) => (RecoveryPath::Backup, states.clone()),
                     None => (RecoveryPath::SystemBackup, self.sources_of_system(backup)),
                 };
-                self.add_restored(caller, input, Source::of(input, path, states));
+                self.add_restored(caller, input, CopySource::of(input, path, states));
             }
             "ExportTableToPointInTime" => {
                 let source = match input.pointer(PERIOD_START) {
-                    None => Source::of(
+                    None => CopySource::of(
                         input,
                         RecoveryPath::Export,
                         states_at("/ExportTime", EXPORT_BAND_S),
                     ),
-                    Some(_) => Source {
+                    Some(_) => CopySource {
                         since: states_at(PERIOD_START, 0.0).pop(),
-                        ..Source::of(input, RecoveryPath::Incremental, states_at(PERIOD_END, 0.0))
+                        ..CopySource::of(
+                            input,
+                            RecoveryPath::Incremental,
+                            states_at(PERIOD_END, 0.0),
+                        )
                     },
                 };
                 // A repeated token returns the first export.
@@ -209,11 +213,11 @@ impl Transcript {
         let prefix = input.text("/S3BucketSource/S3KeyPrefix");
         let path = RecoveryPath::Import;
         let source = match prefix.and_then(|it| self.export_at(it)) {
-            Some(export) => Source {
+            Some(export) => CopySource {
                 path,
                 ..export.clone()
             },
-            None => Source::of(input, path, Vec::new()),
+            None => CopySource::of(input, path, Vec::new()),
         };
         let name = parameters.text("TableName")?;
         let table = self.add(caller, name, definition_of(parameters, None), Some(source))?;
@@ -223,7 +227,7 @@ impl Transcript {
     }
 
     /// The full export whose files lie under this prefix.
-    fn export_at(&self, prefix: &str) -> Option<&Source> {
+    fn export_at(&self, prefix: &str) -> Option<&CopySource> {
         let is_named = |arn: &str| {
             arn.rsplit('/')
                 .next()
@@ -307,13 +311,13 @@ impl Transcript {
     }
 
     /// Whether a copy is of a SYSTEM backup that any of several tables may have left.
-    pub fn is_ambiguous(&self, source: &Source) -> bool {
+    pub fn is_ambiguous(&self, source: &CopySource) -> bool {
         !self.omits.namesakes
             && source.path == RecoveryPath::SystemBackup
             && source.states.len() > 1
     }
 
-    fn add_restored(&mut self, caller: Caller, input: &Value, source: Source) -> Option<()> {
+    fn add_restored(&mut self, caller: Caller, input: &Value, source: CopySource) -> Option<()> {
         let original = source.states.last();
         let original = original.and_then(|it| self.table(*it)?.definition.as_ref());
         let backup = input.text("BackupArn");
@@ -330,7 +334,7 @@ impl Transcript {
         caller: Caller,
         name: &str,
         definition: Option<Value>,
-        source: Option<Source>,
+        source: Option<CopySource>,
     ) -> Option<&mut Table> {
         let known = self.state_for(caller, name);
         if known.is_some_and(|it| self.readable(it).is_some()) {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::control::Control;
 use super::readings::Lack;
-use super::{Items, Source, State, Transcript};
+use super::{CopySource, KnownItems, State, Transcript};
 use crate::finding::RecoveryPath;
 use crate::json::{Json, elements};
 use crate::judge::generated::item_json;
@@ -36,7 +36,7 @@ pub struct Twin {
 
 /// How to fill a twin.
 #[derive(Debug, Default)]
-pub struct Recipe {
+pub struct TwinRecipe {
     /// What is put first.
     pub items: Vec<Value>,
     pub history: Vec<TwinEvent>,
@@ -70,7 +70,7 @@ impl Expiry {
     }
 }
 
-impl Items {
+impl KnownItems {
     pub fn to_vec(&self) -> Vec<Value> {
         match self {
             Self::Listed(items) => items.clone(),
@@ -82,7 +82,7 @@ impl Items {
     }
 }
 
-impl Source {
+impl CopySource {
     /// The state whose writes a twin of the copy gets. A backup has a later one only if it was also listed as a SYSTEM backup.
     fn original(&self) -> Option<State> {
         match self.path {
@@ -115,7 +115,7 @@ impl Transcript {
     }
 
     /// How to make the table `name` this twin. `None` if the items that its table began with are not known.
-    pub fn recipe(&self, twin: Twin, name: &str) -> Option<Recipe> {
+    pub fn recipe(&self, twin: Twin, name: &str) -> Option<TwinRecipe> {
         let (state, table) = (twin.state, self.table(twin.state)?);
 
         let mut earlier = state.and_earlier().filter(|_| self.copies_into_twin(state));
@@ -123,13 +123,13 @@ impl Transcript {
         let (mut recipe, mut written_count) = match (read, &table.source) {
             (Some((read, control)), _) => {
                 let items = control.items().cloned().collect();
-                (Recipe::of(items), self.write_count(read))
+                (TwinRecipe::of(items), self.write_count(read))
             }
-            (None, None) => (Recipe::default(), 0),
+            (None, None) => (TwinRecipe::default(), 0),
             (None, Some(source)) if self.is_ambiguous(source) => return None,
             (None, Some(source)) => match source.original() {
                 Some(state) => (self.recipe(self.twin_of(state), name)?, 0),
-                None => (Recipe::of(table.writes.imported.as_ref()?.to_vec()), 0),
+                None => (TwinRecipe::of(table.writes.imported.as_ref()?.to_vec()), 0),
             },
         };
         if twin.is_sample {
@@ -194,7 +194,7 @@ impl Transcript {
     }
 }
 
-impl Recipe {
+impl TwinRecipe {
     pub fn of(items: Vec<Value>) -> Self {
         Self {
             items,

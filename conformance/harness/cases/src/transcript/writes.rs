@@ -8,7 +8,7 @@ use lookback_client::body::{ItemWrite, WriteKind, item_writes, table_name};
 use lookback_traffic::story::without_statements;
 use serde_json::Value;
 
-use super::{Items, State, Table, Transcript, key_of};
+use super::{KnownItems, State, Table, Transcript, key_of};
 use crate::equality::{Canonical, canonical_item, canonical_key};
 use crate::finding::RecoveryPath;
 
@@ -39,7 +39,7 @@ pub(super) struct TranscribedWrite {
 #[derive(Debug, Default)]
 pub(super) struct TableWrites {
     /// For an imported table, what the case expects it to hold before its first write.
-    pub imported: Option<Arc<Items>>,
+    pub imported: Option<Arc<KnownItems>>,
     pub list: Vec<TranscribedWrite>,
     /// Parsed when it is first needed, and kept up to date from then on.
     by_key: OnceLock<ByKey>,

@@ -14,11 +14,11 @@ use crate::finding::{Aspect, Finding, Findings, Place, Read};
 pub struct CheckId {
     /// See [`crate::finding::StepId::position`].
     pub position: String,
-    pub subject: Subject,
+    pub subject: CheckSubject,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Subject {
+pub enum CheckSubject {
     /// The response of the step, or the items that it compares.
     Step,
     /// A further way of reading those items, or of reading their source.
@@ -27,7 +27,7 @@ pub enum Subject {
     Calls(String),
 }
 
-impl Subject {
+impl CheckSubject {
     pub fn of_read(read: &Read, aspect: Aspect) -> Self {
         match *read == Read::default() && aspect == Aspect::default() {
             true => Self::Step,
@@ -40,7 +40,7 @@ impl CheckId {
     pub fn of_step(position: impl Into<String>) -> Self {
         Self {
             position: position.into(),
-            subject: Subject::Step,
+            subject: CheckSubject::Step,
         }
     }
 
@@ -50,11 +50,11 @@ impl CheckId {
         match &finding.place {
             _ if step.index.is_none() && !position.is_empty() => Self {
                 position,
-                subject: Subject::Calls(step.operation().to_owned()),
+                subject: CheckSubject::Calls(step.operation().to_owned()),
             },
             Place::Read(read) => Self {
                 position,
-                subject: Subject::of_read(read, finding.aspect),
+                subject: CheckSubject::of_read(read, finding.aspect),
             },
             _ => Self::of_step(position),
         }
@@ -64,13 +64,13 @@ impl CheckId {
     pub fn is_incidental(&self) -> bool {
         matches!(
             self.subject,
-            Subject::Calls(_) | Subject::Read(_, Aspect::Source)
+            CheckSubject::Calls(_) | CheckSubject::Read(_, Aspect::Source)
         )
     }
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Check {
+pub struct TrailCheck {
     /// Whether it has led to a finding. One that the run has withdrawn afterwards leaves the check without a result.
     pub has_findings: bool,
     /// The canonical keys of the items that it says nothing about, because an earlier check has found them wrong.
@@ -79,7 +79,7 @@ pub struct Check {
 
 /// A restore, an export or an import.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Job {
+pub struct TrailJob {
     /// Its ARN, and the name of its table.
     pub names: Vec<String>,
     /// The positions of the steps that start it, describe it, and first compare its items.
@@ -89,14 +89,14 @@ pub struct Job {
 
 /// A request and its response. Long bodies are truncated.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Exchange {
+pub struct TrailExchange {
     pub operation: String,
     pub request: String,
     /// The status and the body.
     pub response: Option<(u16, String)>,
 }
 
-impl Exchange {
+impl TrailExchange {
     const KEPT_BYTES_MAX: usize = 4_096;
 
     pub fn of(request: &Request, answer: Option<&Answer>) -> Self {
@@ -118,7 +118,7 @@ impl Exchange {
 
 /// Which requests a run has sent.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Calls {
+pub struct SentRequests {
     /// For each operation, the steps that have sent it, and whether it has succeeded there.
     by_operation: BTreeMap<String, BTreeMap<String, bool>>,
     /// Whether the run has come to the end of its case.
@@ -127,7 +127,7 @@ pub struct Calls {
     pub fatal: Option<String>,
 }
 
-impl Calls {
+impl SentRequests {
     pub fn note(&mut self, operation: &str, position: String, has_succeeded: bool) {
         let steps = self.by_operation.entry(operation.to_owned()).or_default();
         *steps.entry(position).or_default() |= has_succeeded;
@@ -151,7 +151,7 @@ impl Calls {
 
 /// Why a run has not come to the end of its case.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Ending {
+pub enum RunEnding {
     /// The invalid request at this position was accepted, or has got a server error.
     NotRejected {
         position: String,
@@ -199,23 +199,23 @@ pub enum ClockDoubt {
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trail {
-    pub checks: BTreeMap<CheckId, Check>,
+    pub checks: BTreeMap<CheckId, TrailCheck>,
     /// Beside a baseline, the last exchange of each step, by its position.
-    pub exchanges: BTreeMap<String, Exchange>,
+    pub exchanges: BTreeMap<String, TrailExchange>,
     /// What the verdict leaves out: an operation that is not offered, the cause of a detour or a retry, and the like.
     pub further_findings: Vec<Finding>,
     pub fields_not_compared: Vec<NotCompared>,
     /// The variables after the last step, if the options ask for them.
     pub variables: Option<BTreeMap<String, Value>>,
-    pub jobs: Vec<Job>,
+    pub jobs: Vec<TrailJob>,
     /// The positions of the steps whose failure has kept a job from returning its items.
     pub blocking_steps: BTreeSet<String>,
     /// The positions of the steps that could not tell the format of an export, because they have not read its files.
     pub unread_exports: BTreeSet<String>,
     /// The kinds of index that the case has run without.
     pub omitted_indexes: Vec<&'static str>,
-    pub calls: Calls,
-    pub ending: Option<Ending>,
+    pub calls: SentRequests,
+    pub ending: Option<RunEnding>,
     /// Whether a persistent service was killed and started again during the steps.
     pub was_restarted: bool,
     /// The failure that the case has if it is to blame for an outage of its service.
@@ -243,7 +243,7 @@ impl Trail {
 
     /// Notes that a check was made, which says nothing about these keys.
     pub(crate) fn note(&mut self, id: CheckId, unchecked_keys: BTreeSet<String>) {
-        self.checks.entry(id).or_insert(Check {
+        self.checks.entry(id).or_insert(TrailCheck {
             has_findings: false,
             unchecked_keys,
         });

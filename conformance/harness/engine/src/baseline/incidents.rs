@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_gate::baseline::{Badness, Charge, Scope, Standing, Turn, after_trial};
+use lookback_gate::baseline::{Badness, BaselineStanding, Charge, Scope, Turn, after_trial};
 use lookback_reporting::incidents::{Excuse, Incident, IncidentKind, IncidentLog, Incidents};
 
 use super::queue::rare_run_count;
@@ -190,13 +190,20 @@ impl<R: SampleRun> Suspects<'_, R> {
         let incidents = change.clone().beside(&logs.baseline.incidents());
         after_trial(incidents, |incident| {
             if let Some((suspect, _)) = self.accused.iter().find(|(_, it)| it.covers(incident)) {
-                let standing = trial.standing(suspect).unwrap_or(Standing::Undecided);
+                let standing = trial
+                    .standing(suspect)
+                    .unwrap_or(BaselineStanding::Undecided);
                 return Some((standing, trial.evidence(suspect)));
             }
             let is_listed = trial.has_confirmed_regression()
                 && incident.excuse == Some(Excuse::Unproven)
                 && failing(&change, &incident.cause()).len() >= LISTED_COUNT_MIN;
-            is_listed.then(|| (Standing::Worse, "the baseline has had none".to_owned()))
+            is_listed.then(|| {
+                (
+                    BaselineStanding::Worse,
+                    "the baseline has had none".to_owned(),
+                )
+            })
         })
     }
 }

@@ -1,8 +1,8 @@
 //! The runs of one sample on both builds, and how they differ.
 
-use lookback_cases::baseline::{CheckId, Defect, Difference, Examined, Results};
+use lookback_cases::baseline::{CheckId, CheckResults, CheckedRun, RunDefect, WorseResult};
 use lookback_cases::finding::{Harm, StepKind, Tier};
-use lookback_gate::baseline::Standing;
+use lookback_gate::baseline::BaselineStanding;
 
 use super::Suspect;
 
@@ -11,7 +11,7 @@ pub trait SampleRun: Clone {
     /// One thing that a run gets wrong.
     type Defect;
 
-    fn results(&self) -> &Results<Self::Defect>;
+    fn results(&self) -> &CheckResults<Self::Defect>;
 
     /// Whether it has ended without a verdict, and lacks results that `other` has.
     fn is_behind(&self, other: &Self) -> bool;
@@ -27,30 +27,30 @@ pub trait SampleRun: Clone {
     fn is_crash(defect: &Self::Defect) -> bool;
 }
 
-impl SampleRun for Examined {
-    type Defect = Defect;
+impl SampleRun for CheckedRun {
+    type Defect = RunDefect;
 
-    fn results(&self) -> &Results<Defect> {
+    fn results(&self) -> &CheckResults<RunDefect> {
         &self.results
     }
 
     fn is_behind(&self, other: &Self) -> bool {
-        Examined::is_behind(self, other)
+        CheckedRun::is_behind(self, other)
     }
 
     fn was_unavailable(&self) -> bool {
-        Examined::was_unavailable(self)
+        CheckedRun::was_unavailable(self)
     }
 
     fn took_s(&self) -> f64 {
         self.run.took_s
     }
 
-    fn step_of(defect: &Defect) -> Option<usize> {
+    fn step_of(defect: &RunDefect) -> Option<usize> {
         defect.finding.step.index
     }
 
-    fn is_crash(defect: &Defect) -> bool {
+    fn is_crash(defect: &RunDefect) -> bool {
         let finding = &defect.finding;
         matches!(finding.step.kind, StepKind::Crash(_))
             || finding.harm().is_some_and(Harm::is_outage)
@@ -98,16 +98,16 @@ impl<R: SampleRun> RunPair<R> {
     /// The defects of the change that are worse than the baseline's results, as far as this one pair can tell.
     pub fn worse(&self, tier: Tier) -> Vec<Sighting<'_, R>> {
         let mut sightings = self.defects_of_change(tier);
-        sightings.retain(|it| it.standing == Standing::Worse);
+        sightings.retain(|it| it.standing == BaselineStanding::Worse);
         sightings
     }
 
     /// The results in which the baseline is the worse build.
     pub(super) fn repairs(&self, tier: Tier) -> Vec<Sighting<'_, R>> {
         let mut sightings = self.differences(&self.baseline, &self.change, tier);
-        sightings.retain(|it| it.standing == Standing::Worse);
+        sightings.retain(|it| it.standing == BaselineStanding::Worse);
         for sighting in &mut sightings {
-            sighting.standing = Standing::Better;
+            sighting.standing = BaselineStanding::Better;
         }
         sightings
     }
@@ -122,11 +122,11 @@ impl<R: SampleRun> RunPair<R> {
 /// A difference between the builds in one check.
 pub struct Sighting<'a, R: SampleRun> {
     pub sample: &'a str,
-    pub standing: Standing,
+    pub standing: BaselineStanding,
     /// The run that has the defect: that of the change, unless the standing is `Better`.
     pub wrong: &'a R,
     pub other: &'a R,
-    pub difference: Difference<'a, R::Defect>,
+    pub difference: WorseResult<'a, R::Defect>,
 }
 
 impl<R: SampleRun> Sighting<'_, R> {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use lookback_cases::baseline::CheckId;
 use lookback_cases::finding::Tier;
-use lookback_gate::baseline::{Charge, Scope, Standing, Trial, Turn};
+use lookback_gate::baseline::{BaselineStanding, Charge, Scope, Trial, Turn};
 
 /// How often a turn runs the sample of a suspect that has stayed away from an earlier turn. The worst run counts.
 const RARE_RUNS: usize = 3;
@@ -116,8 +116,11 @@ impl Queue {
     }
 
     /// `Undecided` while the suspect is open, and `None` if it was never raised or was needless.
-    pub fn standing(&self, suspect: &Suspect) -> Option<Standing> {
-        let standing = self.trial.standing(suspect).unwrap_or(Standing::Undecided);
+    pub fn standing(&self, suspect: &Suspect) -> Option<BaselineStanding> {
+        let standing = self
+            .trial
+            .standing(suspect)
+            .unwrap_or(BaselineStanding::Undecided);
         self.has(suspect).then_some(standing)
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::baseline::Examined;
+use lookback_cases::baseline::CheckedRun;
 use lookback_cases::finding::Tier;
 use lookback_command::{CommandError, listen, print_diagnostic};
 use lookback_reporting::incidents::Incidents;
@@ -21,7 +21,7 @@ pub async fn try_starts(
     start: impl AsyncFn(),
 ) -> Result<Incidents, CommandError> {
     let mut signals = listen()?;
-    let mut suspects = Suspects::<Examined>::new(Rules {
+    let mut suspects = Suspects::<CheckedRun>::new(Rules {
         tier: Tier::Data,
         accepted,
         name_of: &|_| None,

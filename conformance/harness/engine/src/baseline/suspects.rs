@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_cases::baseline::CheckId;
-use lookback_cases::baseline::cause::Cause;
+use lookback_cases::baseline::cause::DefectCause;
 use lookback_cases::finding::Tier;
-use lookback_gate::baseline::{Badness, Scope, Standing, Trial, Turn};
+use lookback_gate::baseline::{Badness, BaselineStanding, Scope, Trial, Turn};
 
 use super::incidents::Accused;
 use super::queue::{Accusation, Queue};
@@ -20,7 +20,7 @@ const RETRIES: usize = 2;
 
 /// The name by which `--accept` covers all early ends.
 pub fn name_of_early_end() -> String {
-    Cause::Title(EARLY_END.to_owned(), None).name()
+    DefectCause::Title(EARLY_END.to_owned(), None).name()
 }
 
 /// What counts in a comparison.
@@ -128,7 +128,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         // A crash counts whatever the tier is.
         let mut defects = pair.defects_of_change(Tier::Wording).into_iter();
         self.has_uncompared_crash |=
-            defects.any(|it| it.standing == Standing::NewlyVisible && it.is_crash());
+            defects.any(|it| it.standing == BaselineStanding::NewlyVisible && it.is_crash());
         // A defect that ends the sample says more than that it has ended.
         let ends_early = pair.change.is_behind(&pair.baseline) && pair.worse(tier).is_empty();
         if ends_early && !self.accepts_early_end(sample) {
@@ -238,10 +238,10 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
     }
 
     /// How it stands that the change has ended a sample earlier than the baseline. `None` if there is nothing to report.
-    pub fn early_end(&self, sample: &str) -> Option<Standing> {
+    pub fn early_end(&self, sample: &str) -> Option<BaselineStanding> {
         let first = self.pairs_of(sample).first()?;
         if first.change.is_behind(&first.baseline) && self.accepts_early_end(sample) {
-            return Some(Standing::Accepted);
+            return Some(BaselineStanding::Accepted);
         }
         self.queue.standing(&Suspect::EarlyEnd(sample.to_owned()))
     }
@@ -275,16 +275,16 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
     }
 
     /// How a difference stands after the trial. `None` if its proof was needless.
-    fn standing(&self, sighting: &Sighting<'_, R>) -> Option<Standing> {
+    fn standing(&self, sighting: &Sighting<'_, R>) -> Option<BaselineStanding> {
         let mut pairs = self.pairs_of(sighting.sample).iter();
         let may_be_worse =
             sighting.is_grave_and_uncompared() && pairs.all(|it| it.baseline.was_unavailable());
-        if sighting.standing != Standing::Worse && !may_be_worse {
+        if sighting.standing != BaselineStanding::Worse && !may_be_worse {
             Some(sighting.standing)
         } else if self.accepts(sighting) {
-            Some(Standing::Accepted)
+            Some(BaselineStanding::Accepted)
         } else if may_be_worse {
-            Some(Standing::Undecided)
+            Some(BaselineStanding::Undecided)
         } else {
             self.queue.standing(&sighting.suspect())
         }

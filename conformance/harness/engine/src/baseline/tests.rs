@@ -4,11 +4,11 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::FutureExt as _;
-use lookback_cases::baseline::{CheckId, Checked, Results};
+use lookback_cases::baseline::{CheckId, CheckResults, CheckedResult};
 use lookback_cases::finding::Tier;
 use lookback_command::CommandError;
-use lookback_gate::baseline::table::{Damage, Row};
-use lookback_gate::baseline::{Comparison, Entry, Standing};
+use lookback_gate::baseline::table::{BaselineRow, Damage};
+use lookback_gate::baseline::{BaselineStanding, Comparison, Entry};
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::{Incident, IncidentKind, IncidentLog};
 
@@ -18,15 +18,15 @@ const SAMPLE_COUNT: usize = 20;
 
 /// The run of a sample with one check. It has no result after a time-out.
 #[derive(Clone)]
-struct Restore(Results<()>);
+struct Restore(CheckResults<()>);
 
 impl Restore {
     fn losing(keys: Option<Vec<u64>>) -> Self {
-        let mut results = Results::default();
+        let mut results = CheckResults::default();
         if let Some(keys) = keys {
-            let (mut checked, damage) = (Checked::<()>::default(), Damage::Missing);
+            let (mut checked, damage) = (CheckedResult::<()>::default(), Damage::Missing);
             for key in keys {
-                let row = Row::Item { depth: 1, damage };
+                let row = BaselineRow::Item { depth: 1, damage };
                 checked.add(vec![key.to_string()], row, Tier::Data, ());
             }
             results.checks.insert(CheckId::of_step("steps/0"), checked);
@@ -38,7 +38,7 @@ impl Restore {
 impl SampleRun for Restore {
     type Defect = ();
 
-    fn results(&self) -> &Results<()> {
+    fn results(&self) -> &CheckResults<()> {
         &self.0
     }
 
@@ -237,7 +237,7 @@ fn gate(builds: [Build<'_>; 2], listing: Listing, accepted: &[&str], seed: u64) 
     let suspects = driver.suspects();
     let early_ends = (0..SAMPLE_COUNT).filter_map(|it| suspects.early_end(&it.to_string()));
     let standings = suspects.sightings().into_iter().map(|it| it.standing);
-    let standings: BTreeSet<Standing> = standings.chain(early_ends).collect();
+    let standings: BTreeSet<BaselineStanding> = standings.chain(early_ends).collect();
     let mut evidence = Evidence::default();
     evidence.add_judged("samples", true);
     evidence.add_incidents(suspects.incidents(logs));

@@ -4,9 +4,9 @@
 //! Each build is measured against the first runs. Against each other, one of two equal builds would be the only wrong one in every
 //! second turn, and the trial counts on at most one in four.
 
-use lookback_cases::baseline::Results;
+use lookback_cases::baseline::CheckResults;
 use lookback_cases::finding::Tier;
-use lookback_gate::baseline::{Badness, Scope, Standing, Turn};
+use lookback_gate::baseline::{Badness, BaselineStanding, Scope, Turn};
 
 use super::{RunPair, SampleRun, Sighting, Suspect, Suspects};
 
@@ -44,7 +44,7 @@ impl<R: SampleRun> Suspects<'_, R> {
 
     fn count(&self, tally: &mut Tally, sample: &str, run: &R, of_other_build: &R) {
         let first = self.pairs_of(sample).first().map(|it| &it.baseline);
-        let (results, no_results) = (run.results(), Results::default());
+        let (results, no_results) = (run.results(), CheckResults::default());
         let differences = match first {
             Some(first) => results.worse_than(first.results(), self.rules.tier),
             // Of a forgotten sample, only its defects are known.
@@ -54,7 +54,7 @@ impl<R: SampleRun> Suspects<'_, R> {
         for difference in differences {
             let sighting = Sighting {
                 sample,
-                standing: Standing::Worse,
+                standing: BaselineStanding::Worse,
                 wrong: run,
                 other,
                 difference,

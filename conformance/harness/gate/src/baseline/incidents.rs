@@ -2,20 +2,20 @@
 
 use lookback_reporting::incidents::{Excuse, Group, Incident, IncidentKind, Incidents};
 
-use super::{Entry, Standing};
+use super::{BaselineStanding, Entry};
 
 /// Gives incidents that stand [beside](Incidents::beside) a baseline their final excuses. `tried` has the standing and the evidence
 /// of each that was a suspect of the trial.
 pub fn after_trial(
     mut incidents: Incidents,
-    tried: impl Fn(&Incident) -> Option<(Standing, String)>,
+    tried: impl Fn(&Incident) -> Option<(BaselineStanding, String)>,
 ) -> Incidents {
     for incident in incidents.iter_mut() {
         let is_open = matches!(incident.excuse, Some(Excuse::Baseline | Excuse::Unproven));
         if is_open && let Some((standing, evidence)) = tried(incident) {
             incident.excuse = match standing {
-                Standing::Worse => None,
-                Standing::Undecided => Some(Excuse::Unproven),
+                BaselineStanding::Worse => None,
+                BaselineStanding::Undecided => Some(Excuse::Unproven),
                 _ => Some(Excuse::Baseline),
             };
             incident.evidence = Some(evidence);
@@ -26,11 +26,11 @@ pub fn after_trial(
 
 pub(super) fn entry(group: &Group<'_>) -> Entry {
     let standing = match group.first.excuse {
-        _ if group.first.kind == IncidentKind::NotJudged => Standing::LeftOut,
-        Some(Excuse::Baseline) => Standing::Different,
-        Some(Excuse::Accepted | Excuse::Expectations) => Standing::Accepted,
-        Some(Excuse::Unproven) => Standing::Undecided,
-        None => Standing::Worse,
+        _ if group.first.kind == IncidentKind::NotJudged => BaselineStanding::LeftOut,
+        Some(Excuse::Baseline) => BaselineStanding::Different,
+        Some(Excuse::Accepted | Excuse::Expectations) => BaselineStanding::Accepted,
+        Some(Excuse::Unproven) => BaselineStanding::Undecided,
+        None => BaselineStanding::Worse,
     };
     let mut entry = Entry::new(standing, group.summary());
     for (label, text) in group.facts() {
@@ -63,8 +63,8 @@ mod tests {
 
     #[test]
     fn only_the_trial_makes_an_incident_worse_and_it_is_always_shown() {
+        use BaselineStanding::{Undecided, Unsteady, Worse};
         use IncidentKind::{Crash, FailedRestart, NotJudged, Unfinished};
-        use Standing::{Undecided, Unsteady, Worse};
         for (of_change, of_baseline, standing, status) in [
             (Crash, &[][..], None, 3),
             (Crash, &[], Some(Undecided), 3),

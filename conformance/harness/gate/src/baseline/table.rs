@@ -11,14 +11,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Badness, Standing};
+use super::{Badness, BaselineStanding};
 
 /// A place within a result, from the whole to its part. The empty address is the whole result.
 pub type Address = Vec<String>;
 
 /// The row of the table that applies to a wrong place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Row {
+pub enum BaselineRow {
     /// The place belongs to the item that the first `depth` parts of its address name.
     Item {
         depth: usize,
@@ -58,16 +58,16 @@ enum Respect {
 }
 
 #[derive(Clone, Debug)]
-struct Wrong<T, D> {
+struct WrongPlace<T, D> {
     tier: T,
-    row: Row,
+    row: BaselineRow,
     defect: D,
 }
 
 /// The result of one check. Each wrong place has a tier `T`, of which less is more severe, and a `D` that describes it.
 #[derive(Clone, Debug)]
 pub struct Checked<T, D> {
-    wrong: BTreeMap<Address, Wrong<T, D>>,
+    wrong: BTreeMap<Address, WrongPlace<T, D>>,
     /// The places that it says nothing about.
     pub unchecked: BTreeSet<Address>,
     /// All if the case or the job could not go on, and a part if the job is FAILED.
@@ -101,7 +101,7 @@ impl<T: Copy + Ord, D> Checked<T, D> {
     pub fn map<E>(&self, describe: impl Fn(&D) -> E) -> Checked<T, E> {
         let wrong = self.wrong.iter().map(|(address, it)| {
             let (tier, row, defect) = (it.tier, it.row, describe(&it.defect));
-            (address.clone(), Wrong { tier, row, defect })
+            (address.clone(), WrongPlace { tier, row, defect })
         });
         Checked {
             wrong: wrong.collect(),
@@ -112,9 +112,9 @@ impl<T: Copy + Ord, D> Checked<T, D> {
     }
 
     /// Of several defects at one place, the first of the most severe tier is kept.
-    pub fn add(&mut self, address: Address, row: Row, tier: T, defect: D) {
+    pub fn add(&mut self, address: Address, row: BaselineRow, tier: T, defect: D) {
         if self.wrong.get(&address).is_none_or(|it| tier < it.tier) {
-            self.wrong.insert(address, Wrong { tier, row, defect });
+            self.wrong.insert(address, WrongPlace { tier, row, defect });
         }
     }
 
@@ -149,7 +149,7 @@ impl<T: Copy + Ord, D> Checked<T, D> {
         &'a self,
         other: Option<&'a Self>,
         tier: T,
-    ) -> Option<(Standing, T, Vec<&'a D>)> {
+    ) -> Option<(BaselineStanding, T, Vec<&'a D>)> {
         let scale = Scale {
             results: other.into_iter().chain([self]).collect(),
             tier,
@@ -167,11 +167,11 @@ impl<T: Copy + Ord, D> Checked<T, D> {
             }
         }
         let (standing, mut places) = if !worse.is_empty() {
-            (Standing::Worse, worse)
+            (BaselineStanding::Worse, worse)
         } else if !different.is_empty() {
-            (Standing::Different, different)
+            (BaselineStanding::Different, different)
         } else {
-            (Standing::NewlyVisible, newly_visible)
+            (BaselineStanding::NewlyVisible, newly_visible)
         };
         places.sort_by_key(|(_, wrong)| wrong.tier);
         let (_, most_severe) = places.first()?;
@@ -196,8 +196,8 @@ impl<T: Copy + Ord, D> Checked<T, D> {
     }
 }
 
-type Place<'a, T, D> = (&'a Address, &'a Wrong<T, D>);
-type Regression<'a, T, D> = (Respect, Vec<Place<'a, T, D>>);
+type ComparedPlace<'a, T, D> = (&'a Address, &'a WrongPlace<T, D>);
+type Regression<'a, T, D> = (Respect, Vec<ComparedPlace<'a, T, D>>);
 
 /// Measures some results of one check, in the places that all of them have checked.
 struct Scale<'a, T, D> {
@@ -207,7 +207,7 @@ struct Scale<'a, T, D> {
 }
 
 impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
-    fn places(&self, result: &'a Checked<T, D>) -> impl Iterator<Item = Place<'a, T, D>> {
+    fn places(&self, result: &'a Checked<T, D>) -> impl Iterator<Item = ComparedPlace<'a, T, D>> {
         result.wrong.iter().filter(|(address, wrong)| {
             let has_skipped =
                 |it: &&Checked<T, D>| wholes(address).any(|whole| it.unchecked.contains(whole));
@@ -215,9 +215,13 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
         })
     }
 
-    fn places_of_items(&self, result: &'a Checked<T, D>) -> impl Iterator<Item = Place<'a, T, D>> {
-        self.places(result)
-            .filter(|(_, wrong)| matches!(wrong.row, Row::Item { .. } | Row::ResultSet))
+    fn places_of_items(
+        &self,
+        result: &'a Checked<T, D>,
+    ) -> impl Iterator<Item = ComparedPlace<'a, T, D>> {
+        self.places(result).filter(|(_, wrong)| {
+            matches!(wrong.row, BaselineRow::Item { .. } | BaselineRow::ResultSet)
+        })
     }
 
     fn is_wrong_at(&self, result: &Checked<T, D>, address: &[String]) -> bool {
@@ -227,7 +231,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
     }
 
     /// Whether a place that is wrong in this way is a loss of something that `other` has.
-    fn is_lost_beside(&self, other: &Checked<T, D>, address: &[String], row: Row) -> bool {
+    fn is_lost_beside(&self, other: &Checked<T, D>, address: &[String], row: BaselineRow) -> bool {
         let whole = address.split_last().map_or(address, |(_, whole)| whole);
         match row {
             // A wrong value is more than none.
@@ -235,7 +239,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
                 let of_other = other.wrong.get(address);
                 !self.is_wrong_at(other, whole) && !of_other.is_some_and(|it| it.row.is_missing())
             }
-            Row::Item {
+            BaselineRow::Item {
                 damage: Damage::Changed,
                 ..
             } => !self.is_wrong_at(other, address),
@@ -248,10 +252,10 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
         &self,
         [result, other]: [&'a Checked<T, D>; 2],
         respect: Respect,
-        suspected: &[Place<'a, T, D>],
+        suspected: &[ComparedPlace<'a, T, D>],
     ) -> Badness {
         let of_items = self.results.iter().flat_map(|it| self.places_of_items(it));
-        let is_wrong = |it: &Place<'a, T, D>| self.is_wrong_at(result, it.0);
+        let is_wrong = |it: &ComparedPlace<'a, T, D>| self.is_wrong_at(result, it.0);
         match respect {
             Respect::Losses => {
                 let recurring = suspected.iter().filter(|(address, wrong)| {
@@ -265,7 +269,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
             Respect::WrongItems => {
                 let places = BTreeMap::from_iter(of_items.filter(is_wrong));
                 let items = places.iter().map(|(address, it)| match it.row {
-                    Row::Item { depth, .. } => address.get(..depth).unwrap_or(address),
+                    BaselineRow::Item { depth, .. } => address.get(..depth).unwrap_or(address),
                     _ => address,
                 });
                 Badness([BTreeSet::from_iter(items).len(), places.len(), 0])
@@ -287,17 +291,22 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
     ) -> Vec<Regression<'a, T, D>> {
         let [own_items, other_items] =
             [own, other].map(|it| Vec::from_iter(self.places_of_items(it).map(|it| it.0)));
-        let has_wrong_set = self.places(other).any(|(_, it)| it.row == Row::ResultSet);
-        let is_regression = |respect, (address, wrong): &Place<'a, T, D>| match (respect, wrong.row)
-        {
-            (Respect::Losses, row) => self.is_lost_beside(other, address, row),
-            _ if self.is_wrong_at(other, address) => false,
-            (Respect::WrongItems, Row::Item { .. }) | (Respect::ResultSet, Row::ResultSet) => true,
-            (Respect::Fields, Row::Derived) => other_items.is_empty() || other_items == own_items,
-            // An error in place of a wrong result set loses nothing that was right.
-            (Respect::Fields, Row::Field) => !(address.is_empty() && has_wrong_set),
-            _ => false,
-        };
+        let has_wrong_set = self
+            .places(other)
+            .any(|(_, it)| it.row == BaselineRow::ResultSet);
+        let is_regression =
+            |respect, (address, wrong): &ComparedPlace<'a, T, D>| match (respect, wrong.row) {
+                (Respect::Losses, row) => self.is_lost_beside(other, address, row),
+                _ if self.is_wrong_at(other, address) => false,
+                (Respect::WrongItems, BaselineRow::Item { .. })
+                | (Respect::ResultSet, BaselineRow::ResultSet) => true,
+                (Respect::Fields, BaselineRow::Derived) => {
+                    other_items.is_empty() || other_items == own_items
+                }
+                // An error in place of a wrong result set loses nothing that was right.
+                (Respect::Fields, BaselineRow::Field) => !(address.is_empty() && has_wrong_set),
+                _ => false,
+            };
         let respects = [
             Respect::Losses,
             Respect::WrongItems,
@@ -313,7 +322,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
     }
 }
 
-impl Row {
+impl BaselineRow {
     fn is_missing(self) -> bool {
         matches!(
             self,

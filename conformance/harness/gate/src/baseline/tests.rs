@@ -1,7 +1,7 @@
 use super::*;
 
-fn comparison(standings: &[Standing]) -> Comparison {
-    let entry = |standing: &Standing| Entry {
+fn comparison(standings: &[BaselineStanding]) -> Comparison {
+    let entry = |standing: &BaselineStanding| Entry {
         sides: Some(Sides {
             expected: "the item a".to_owned(),
             baseline: "the item a".to_owned(),
@@ -21,7 +21,7 @@ fn comparison(standings: &[Standing]) -> Comparison {
 
 #[test]
 fn only_what_is_worse_or_undecided_keeps_the_gate_from_passing() {
-    use Standing::*;
+    use BaselineStanding::*;
     assert_eq!(Comparison::default().exit_status(), 3);
     for (standings, status) in [
         (&[][..], 0),
@@ -38,7 +38,7 @@ fn only_what_is_worse_or_undecided_keeps_the_gate_from_passing() {
 
 #[test]
 fn every_report_begins_with_what_got_worse() {
-    let comparison = comparison(&[Standing::Unsteady, Standing::Worse]);
+    let comparison = comparison(&[BaselineStanding::Unsteady, BaselineStanding::Worse]);
     let junit = junit::render("check", 0.0, comparison.tests("check"), (1, "")).unwrap();
     let others = [
         comparison.text(None),
@@ -58,8 +58,8 @@ fn every_report_begins_with_what_got_worse() {
 #[test]
 fn the_balance_and_the_changed_rows_come_before_every_red() {
     let standings = [
-        [Standing::Worse; 30].as_slice(),
-        &[Standing::Accepted, Standing::Better],
+        [BaselineStanding::Worse; 30].as_slice(),
+        &[BaselineStanding::Accepted, BaselineStanding::Better],
     ];
     let comparison = Comparison {
         changed_rows: vec![ChangedRow {
@@ -95,7 +95,7 @@ fn the_balance_and_the_changed_rows_come_before_every_red() {
 
 #[test]
 fn a_response_stays_text_in_the_page_and_the_summary() {
-    let comparison = comparison(&[Standing::Worse]);
+    let comparison = comparison(&[BaselineStanding::Worse]);
     let summary = comparison.summary("check");
     for report in [&comparison.page("check"), &summary] {
         assert!(report.contains("&lt;b&gt;none") && !report.contains("<b>none"));

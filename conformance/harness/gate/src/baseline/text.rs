@@ -3,7 +3,7 @@
 use lookback_reporting::lines::Lines;
 use lookback_reporting::story::{self, Severity, Story};
 
-use super::{Comparison, Entry, Standing};
+use super::{BaselineStanding, Comparison, Entry};
 
 /// How many entries are printed of a standing that passes.
 const ENTRIES_MAX: usize = 10;
@@ -12,7 +12,7 @@ impl Entry {
     /// The title, and where to see it.
     pub(super) fn outline(&self) -> String {
         let title = match self.standing {
-            Standing::Better => format!("this is fixed: {}", self.heading()),
+            BaselineStanding::Better => format!("this is fixed: {}", self.heading()),
             _ => self.heading().to_owned(),
         };
         match self.cases.as_slice() {
@@ -91,13 +91,13 @@ impl Comparison {
         for (standing, entries) in self.passing() {
             for entry in entries.iter().take(ENTRIES_MAX) {
                 lines.line(standing.label(), &entry.outline());
-                if let (Standing::LeftOut, [], Some((count, why))) =
+                if let (BaselineStanding::LeftOut, [], Some((count, why))) =
                     (standing, entry.cases.as_slice(), entry.facts.first())
                 {
                     lines.line("", &format!("{count}: {why}"));
                 }
                 // It passes, but this place was right before.
-                if let (Standing::Different, Some(sides)) = (standing, &entry.sides) {
+                if let (BaselineStanding::Different, Some(sides)) = (standing, &entry.sides) {
                     lines.line(
                         "",
                         &format!("expected {}, now {}", sides.expected, sides.change),

@@ -15,7 +15,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Standing;
+use super::BaselineStanding;
 use super::turns::{Badness, Turns};
 
 /// How often a trial of equal builds may end with `Worse`.
@@ -42,10 +42,10 @@ pub enum Charge {
 }
 
 impl Charge {
-    pub fn if_proven(self) -> Standing {
+    pub fn if_proven(self) -> BaselineStanding {
         match self {
-            Self::NoVerdict => Standing::Undecided,
-            _ => Standing::Worse,
+            Self::NoVerdict => BaselineStanding::Undecided,
+            _ => BaselineStanding::Worse,
         }
     }
 }
@@ -71,7 +71,7 @@ struct Suspect {
     rank: usize,
     /// Those of its present scope.
     turns: Turns,
-    standing: Option<Standing>,
+    standing: Option<BaselineStanding>,
 }
 
 impl Suspect {
@@ -100,7 +100,7 @@ pub struct Trial<K> {
     /// How many suspects each scope has had.
     counts: BTreeMap<Scope, usize>,
     /// The most important standing that is proven.
-    settled: Option<Standing>,
+    settled: Option<BaselineStanding>,
 }
 
 impl<K> Default for Trial<K> {
@@ -195,7 +195,7 @@ impl<K: Ord + Clone> Trial<K> {
             suspect.standing = Some(if_proven);
             self.settled = Some(self.settled.map_or(if_proven, |it| it.min(if_proven)));
         } else if turns.better > 0 || (suspect.has_had_its_turns() && turns.wrong_on_baseline > 0) {
-            suspect.standing = Some(Standing::Unsteady);
+            suspect.standing = Some(BaselineStanding::Unsteady);
         } else if suspect.has_had_its_turns() && scope == Scope::Alone {
             let count = self.counts.entry(Scope::WholeRun).or_default();
             *count += 1;
@@ -205,8 +205,8 @@ impl<K: Ord + Clone> Trial<K> {
         } else if suspect.has_had_its_turns() {
             let is_rare = suspect.charge != Charge::Grave && turns.worse < LISTING_TURNS;
             suspect.standing = Some(match is_rare && turns.judged > 0 {
-                true => Standing::Unsteady,
-                false => Standing::Undecided,
+                true => BaselineStanding::Unsteady,
+                false => BaselineStanding::Undecided,
             });
         }
     }
@@ -216,17 +216,17 @@ impl<K: Ord + Clone> Trial<K> {
         (self.settled).is_some_and(|it| it <= suspect.charge.if_proven())
     }
 
-    fn standing_of(&self, suspect: &Suspect) -> Option<Standing> {
+    fn standing_of(&self, suspect: &Suspect) -> Option<BaselineStanding> {
         let turns = suspect.turns;
         if suspect.standing.is_some() || !self.is_settled(suspect) {
             suspect.standing
         } else if turns.is_steady() && turns.worse >= LISTING_TURNS {
             Some(suspect.charge.if_proven())
         } else if turns.wrong_on_baseline > 0 {
-            Some(Standing::Unsteady)
+            Some(BaselineStanding::Unsteady)
         } else {
             let is_over = turns.tried >= LISTING_TURNS || suspect.scope == Scope::WholeRun;
-            is_over.then_some(Standing::Undecided)
+            is_over.then_some(BaselineStanding::Undecided)
         }
     }
 
@@ -235,13 +235,13 @@ impl<K: Ord + Clone> Trial<K> {
     }
 
     /// `None` while it is open.
-    pub fn standing(&self, key: &K) -> Option<Standing> {
+    pub fn standing(&self, key: &K) -> Option<BaselineStanding> {
         self.standing_of(self.suspects.get(key)?)
     }
 
     /// Whether a suspect is proven to be worse.
     pub fn has_confirmed_regression(&self) -> bool {
-        self.settled == Some(Standing::Worse)
+        self.settled == Some(BaselineStanding::Worse)
     }
 
     /// Whether a suspect has shown on the change alone, and so often that its remaining turns are likely to prove it.

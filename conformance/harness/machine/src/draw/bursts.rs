@@ -1,6 +1,6 @@
 //! Generates *bursts*: programs with a lot of data, or with every variant of one thing, such as every kind of write.
 //!
-//! Random choice would rarely take such data through all of backups, restores, exports and imports. So [`Plan::new`](super::Plan::new)
+//! Random choice would rarely take such data through all of backups, restores, exports and imports. So [`Plan::new`](super::ProgramPlan::new)
 //! gives a burst to the programs with certain numbers, and `Plan::script` draws it.
 
 mod every_form;

@@ -2,7 +2,7 @@
 //! except for programs that aim at goals. Two kinds of [`Burst`] have a further check of their own.
 
 use super::bursts::Burst;
-use super::{Draw, Plan};
+use super::{Draw, ProgramPlan};
 use crate::Feature;
 use crate::operation::Operation::{self, Await, DeleteBackup, Wait};
 use crate::operation::{Number, Overrides, RestoreSource};
@@ -18,7 +18,7 @@ const REREAD_NO_EXPORT: usize = 0;
 const FIRST_BACKUP: Number = 0;
 
 impl Draw {
-    pub fn draw_ending(&mut self, plan: &Plan) {
+    pub fn draw_ending(&mut self, plan: &ProgramPlan) {
         self.delete_all_tables(plan.burst);
         let may_change_capacity = plan.features.contains(&Feature::CapacityChanges);
         match plan.burst {

@@ -12,14 +12,14 @@ use crate::operation::{Export, ExportScope, Name, Overrides};
 use crate::options::{Defaults, Encryption, RequestOptions};
 use crate::random::Random;
 use crate::selection::{ExportFilter, Expressions};
-use crate::state::State;
+use crate::state::MachineState;
 
 /// How many filters are drawn in search of one that selects only some items.
 const FILTER_TRIES: usize = 4;
 /// On how many items each of them is tried.
 const FILTER_SAMPLE: usize = 20;
 
-impl State {
+impl MachineState {
     /// Random options for a request, or the default options if the program does not use `feature`.
     pub fn any_options(&self, rng: &mut SeededRng, feature: Feature) -> RequestOptions {
         if !self.has(feature) {

@@ -1,5 +1,5 @@
-//! The plan of a random program, and the order of its parts. `explore` creates a [`Plan`], removes the features that its service lacks,
-//! and calls [`Plan::script`] to generate the program.
+//! The plan of a random program, and the order of its parts. `explore` creates a [`ProgramPlan`], removes the features that its service lacks,
+//! and calls [`ProgramPlan::script`] to generate the program.
 //!
 //! Most programs use every feature. The others are *sparse*: they use a random subset (swarm testing), so that a defect in one feature
 //! does not end them all.
@@ -27,7 +27,7 @@ const JOBS_PER_PAGE: usize = 2;
 
 /// What is known of a random program before it is drawn.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct ProgramPlan {
     pub(super) seed: u64,
     /// The program's index among those of its seed. Occasional behaviour, such as a burst, is scheduled by this index.
     pub(super) number: u64,
@@ -45,7 +45,7 @@ pub struct Plan {
     pub(super) wait_s_max: Option<i64>,
 }
 
-impl Plan {
+impl ProgramPlan {
     pub fn new(seed: u64, number: u64, has_small_data: bool) -> Self {
         // Invert the seed, because the program itself is drawn from `seed` and must not get the same random numbers as its plan.
         let mut rng = SeededRng::new(!seed, number);

@@ -11,12 +11,12 @@
 //! The *lag* is how far the service's latest restorable time is behind the present. A restore to a point in time has to wait that out.
 
 use super::bursts::Burst;
-use super::{Draw, Plan};
+use super::{Draw, ProgramPlan};
 use crate::object::ImportFormat;
 use crate::operation::Operation::{self, Await, AwaitRestorable, DeleteBackup, SaveInstant, Wait};
 use crate::operation::{Export, ExportScope, Name, Number};
 use crate::random::Random;
-use crate::state::State;
+use crate::state::MachineState;
 use crate::time::{BAND_S, INSTANT_S, PERIOD_S_MIN};
 use crate::{Feature, Known};
 
@@ -27,7 +27,7 @@ const LENGTH_MAX: usize = 45;
 /// minute of it, at which an incremental export can begin.
 const BEFORE_PAUSE_S_MIN: i64 = 2 * BAND_S;
 
-impl Plan {
+impl ProgramPlan {
     /// The same plan for a program whose waits take at most so long in all.
     #[must_use]
     pub fn on_real_clock(mut self, wait_s_max: u64) -> Self {
@@ -47,7 +47,7 @@ impl Plan {
 impl Feature {
     /// How long a program on a real clock must be allowed to wait for this feature to be of use, given the service's others.
     pub fn wait_s_min(self, others: impl IntoIterator<Item = Self>) -> u64 {
-        let lag_s = State::new(others).lag_s();
+        let lag_s = MachineState::new(others).lag_s();
         let wait_s = match self {
             Self::IncrementalExports | Self::OpenPeriods => {
                 BEFORE_PAUSE_S_MIN + pause_and_period_s(lag_s)
@@ -73,7 +73,7 @@ fn pause_and_restore_s(lag_s: i64) -> i64 {
 
 impl Draw {
     /// Draws the main part of a program on a real clock.
-    pub fn draw_around_one_pause(&mut self, plan: &Plan) {
+    pub fn draw_around_one_pause(&mut self, plan: &ProgramPlan) {
         // Count the reserved time as spent for now, so that the first operations cannot use it.
         let reserved_s = self.reserved_s(plan);
         self.machine.state.spend_wait_time(reserved_s);
@@ -101,7 +101,7 @@ impl Draw {
     }
 
     /// Backs up every table, may delete a backup from before the pause, and then recovers and compares everything.
-    fn recover_after_pause(&mut self, plan: &Plan, earlier_backup: Option<Number>) {
+    fn recover_after_pause(&mut self, plan: &ProgramPlan, earlier_backup: Option<Number>) {
         for table in self.state().table_names() {
             self.take_backup_at_once(table);
             if plan.burst.is_some() {
@@ -124,7 +124,7 @@ impl Draw {
     ///    is reserved too.
     ///
     /// For example, with a limit of 75 s only the pause of 61 s fits, and the operations before it get the other 14 s.
-    fn reserved_s(&self, plan: &Plan) -> i64 {
+    fn reserved_s(&self, plan: &ProgramPlan) -> i64 {
         let limit_s = self.state().wait_s_left.known("the time for waits");
         let mut reservations_s = self.useful_reservations_s(plan).into_iter();
         let needed_s = reservations_s
@@ -137,7 +137,7 @@ impl Draw {
     }
 
     /// The times that would be worth reserving. They are in descending order, because the caller takes the first that fits.
-    fn useful_reservations_s(&self, plan: &Plan) -> Vec<i64> {
+    fn useful_reservations_s(&self, plan: &ProgramPlan) -> Vec<i64> {
         let lag_s = self.state().lag_s();
         let has_lag = !self.has(Feature::NoLag);
         // If the service has no lag, one in four programs without a burst reserves no time for the pause alone, and can use it for several

@@ -1,4 +1,4 @@
-//! Schedules the programs of an `explore` run, which calls [`Plan::of_turn`] for each *turn*: the position of a program in the run.
+//! Schedules the programs of an `explore` run, which calls [`ProgramPlan::of_turn`] for each *turn*: the position of a program in the run.
 //!
 //! An *aimed* program works through one [`GoalGroup`] of [goals](Goal), such as those with a lost response. The other programs are random, and
 //! their numbers decide which of them are bursts. The schedule depends on whether the run injects faults:
@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::fault::Fault;
 
-use super::Plan;
+use super::ProgramPlan;
 use super::aim::Aim;
 use crate::goal::{Goal, GoalGroup};
 use crate::{Feature, Known};
@@ -52,7 +52,7 @@ const VARIANTS: [Feature; 12] = [
     Feature::ImportOptions,
 ];
 
-impl Plan {
+impl ProgramPlan {
     /// The plan of the program that a run with these faults draws in this turn.
     pub fn of_turn(seed: u64, turn: u64, has_small_data: bool, faults: &[Fault]) -> Self {
         let plan_with_number = |number| Self::new(seed, number, has_small_data);

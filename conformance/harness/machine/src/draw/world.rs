@@ -1,11 +1,11 @@
 //! The random parameters that hold throughout one program: its table names, its keys, and whether it has edge-case values, rejected
-//! requests or races. `Draw::new` chooses them from the [`Plan`], and all generators read them.
+//! requests or races. `Draw::new` chooses them from the [`ProgramPlan`], and all generators read them.
 
 use lookback_traffic::rng::SeededRng;
 
 use super::bursts::{Burst, DELETED_ITEMS_MAX};
 use super::keys::KeyPool;
-use super::{Draw, Plan};
+use super::{Draw, ProgramPlan};
 use crate::attribute::Attribute;
 use crate::attribute::Scalar::{self, B, N, S};
 use crate::object::ImportEncoding;
@@ -79,7 +79,7 @@ pub(super) struct UploadFolder {
 }
 
 impl World {
-    pub fn new(rng: &mut SeededRng, plan: &Plan) -> Self {
+    pub fn new(rng: &mut SeededRng, plan: &ProgramPlan) -> Self {
         let key_pools = key_pools(rng, plan);
         // There are two or three names, and at least one for each key schema.
         let further_count = rng.one_of(&[1, 1, 2]).max(key_pools.len() - 1);
@@ -130,7 +130,7 @@ impl World {
     }
 }
 
-fn index_percent(rng: &mut SeededRng, plan: &Plan) -> u32 {
+fn index_percent(rng: &mut SeededRng, plan: &ProgramPlan) -> u32 {
     match plan.burst {
         // This burst has every kind of write, and each should reach every kind of index.
         Some(Burst::Writes) => 100,
@@ -139,7 +139,7 @@ fn index_percent(rng: &mut SeededRng, plan: &Plan) -> u32 {
     }
 }
 
-fn key_pools(rng: &mut SeededRng, plan: &Plan) -> Vec<KeyPool> {
+fn key_pools(rng: &mut SeededRng, plan: &ProgramPlan) -> Vec<KeyPool> {
     let names = rng.one_of(&KEY_NAMES);
     let key_types = key_types(rng, plan);
     // How many pairs of easily confused values each key attribute gets. The burst of keys takes all that there are.
@@ -161,7 +161,7 @@ fn key_pools(rng: &mut SeededRng, plan: &Plan) -> Vec<KeyPool> {
 }
 
 /// The types of each key schema of a program.
-fn key_types(rng: &mut SeededRng, plan: &Plan) -> Vec<&'static [Scalar]> {
+fn key_types(rng: &mut SeededRng, plan: &ProgramPlan) -> Vec<&'static [Scalar]> {
     let first = plan.seed.wrapping_add(plan.number) % KEY_TYPES.len() as u64;
     // This sequence never ends. From the first entry, for example, it is `[S, S]`, `[N, B]`, `[N, S]` and so on.
     let from_first = KEY_TYPES.into_iter().cycle().skip(first as usize);

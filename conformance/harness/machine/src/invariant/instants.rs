@@ -16,7 +16,7 @@ use lookback_traffic::rng::SeededRng;
 
 use crate::operation::{Export, ExportScope, IncrementalPeriod, Name, Number};
 use crate::random::Random;
-use crate::state::State;
+use crate::state::MachineState;
 use crate::time::{BAND_S, INSTANT_S};
 
 /// The tolerance within which a write counts as being in the same second as an instant.
@@ -73,7 +73,7 @@ fn weak_tests_last(rng: &mut SeededRng, mut instants: Vec<Instant>) -> Vec<Insta
     instants
 }
 
-impl State {
+impl MachineState {
     /// The instants in the window of a table, oldest first. A write is near one if it is less than `tolerance_s` from it.
     fn placed_instants(&self, name: Name, tolerance_s: i64) -> Vec<Instant> {
         let mut instants = Vec::new();

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::{Obstacle, PlannedRefusal};
 use crate::Api;
 use crate::operation::Name;
-use crate::state::State;
+use crate::state::MachineState;
 use crate::state::backups::{Backup, Existence};
 use crate::step::{NOW, full_name, seconds_after, variable};
 use crate::time::{DAY_S, HOUR_S, RETENTION_DAYS};
@@ -28,7 +28,11 @@ const LONG_PERIOD_S: i64 = DAY_S + HOUR_S;
 const VALID_RECOVERY_DAYS: i64 = 7;
 
 /// The body of a request with the planned obstacle. A time in it may be an expression, which the caller must replace with a variable.
-pub(super) fn obstruct(input: Value, planned: PlannedRefusal, state: &State) -> Option<Value> {
+pub(super) fn obstruct(
+    input: Value,
+    planned: PlannedRefusal,
+    state: &MachineState,
+) -> Option<Value> {
     let table = planned.table;
     // The generator may also export other tables. Skip those: only the planned table's recovery window was prepared for the obstacle.
     if let Some(arn) = input.text("/TableArn")
@@ -97,7 +101,7 @@ fn name_missing_table(mut input: Value) -> Option<Value> {
 }
 
 /// Gives the new table the name of an existing one.
-fn take_existing_name(input: Value, operation: Api, state: &State) -> Option<Value> {
+fn take_existing_name(input: Value, operation: Api, state: &MachineState) -> Option<Value> {
     let names = state.table_names();
     if names.is_empty() {
         return None;
@@ -109,7 +113,7 @@ fn take_existing_name(input: Value, operation: Api, state: &State) -> Option<Val
 }
 
 /// Names a backup whose ARN is well formed, but which was never taken.
-fn name_unknown_backup(input: Value, table: Name, state: &State) -> Option<Value> {
+fn name_unknown_backup(input: Value, table: Name, state: &MachineState) -> Option<Value> {
     let arn = arn_of(state, table)? + "/backup/01700000000000-0a1b2c3d";
     replace(input, "/BackupArn", arn)
 }
@@ -117,7 +121,7 @@ fn name_unknown_backup(input: Value, table: Name, state: &State) -> Option<Value
 /// Names the latest of the backups that `fits`.
 fn name_latest_backup(
     input: Value,
-    state: &State,
+    state: &MachineState,
     fits: impl Fn(&Backup) -> bool,
 ) -> Option<Value> {
     let number = state.backups.iter().rposition(fits)?;
@@ -125,7 +129,7 @@ fn name_latest_backup(
 }
 
 /// Makes a restore or an export read a table whose point-in-time recovery is off.
-fn name_table_without_recovery(mut input: Value, state: &State) -> Option<Value> {
+fn name_table_without_recovery(mut input: Value, state: &MachineState) -> Option<Value> {
     // Such a table has no valid time, so a time in the request would be a second obstacle. A restore can ask for the latest time instead.
     if input.has(PERIOD_START) || input.has(EXPORT_TIME) {
         return None;
@@ -146,7 +150,7 @@ fn name_table_without_recovery(mut input: Value, state: &State) -> Option<Value>
 }
 
 /// Asks for the latest of the program's saved times that lies before the table's recovery window.
-fn name_time_before_window(input: Value, table: Name, state: &State) -> Option<Value> {
+fn name_time_before_window(input: Value, table: Name, state: &MachineState) -> Option<Value> {
     let mut instants = 0..state.instants.len();
     let instant = instants.rfind(|&instant| state.is_before_window(table, instant))?;
     replace_time(input, variable("instant", instant).into())
@@ -159,7 +163,7 @@ fn shorten_export_period(input: Value) -> Option<Value> {
 
 /// Makes the export period too long, starting at the table's first saved time. The end must be restorable, so that the length is the only
 /// error.
-fn lengthen_export_period(input: Value, table: Name, state: &State) -> Option<Value> {
+fn lengthen_export_period(input: Value, table: Name, state: &MachineState) -> Option<Value> {
     let first = *state.window(table)?.instants.first()?;
     if !state.is_restorable(state.instant(first).s_min + LONG_PERIOD_S) {
         return None;
@@ -187,7 +191,7 @@ fn request_present_time_to_live(input: Value) -> Option<Value> {
 }
 
 /// Makes the request that turns the time to live off name another attribute than the one for which it is on.
-fn name_other_expiry_attribute(input: Value, table: Name, state: &State) -> Option<Value> {
+fn name_other_expiry_attribute(input: Value, table: Name, state: &MachineState) -> Option<Value> {
     let is_on = state.table(table)?.expiry_attribute.is_some();
     if !is_on {
         return None;
@@ -196,7 +200,7 @@ fn name_other_expiry_attribute(input: Value, table: Name, state: &State) -> Opti
 }
 
 /// Turns the request that disables a table's stream into one that enables another.
-fn enable_second_stream(input: Value, table: Name, state: &State) -> Option<Value> {
+fn enable_second_stream(input: Value, table: Name, state: &MachineState) -> Option<Value> {
     let requested = &state.table(table)?.requested;
     let other_view = match requested.text("/StreamSpecification/StreamViewType")? {
         "KEYS_ONLY" => "NEW_IMAGE",
@@ -240,7 +244,7 @@ fn respell_key(action: &mut Value) {
 }
 
 /// The variable with the ARN of a table, if that exists.
-fn arn_of(state: &State, table: Name) -> Option<String> {
+fn arn_of(state: &MachineState, table: Name) -> Option<String> {
     Some(variable("arn", *state.positions.get(table)?))
 }
 

@@ -3,7 +3,7 @@
 //! `precondition` and `invariant` use it to decide which backups can be restored. A *SYSTEM backup* is the one that DynamoDB takes when a
 //! table with point-in-time recovery is deleted.
 
-use super::State;
+use super::MachineState;
 use super::tables::{Shape, Snapshot, TableFacts};
 use crate::operation::Number;
 use crate::time::{CHANGE_S_MAX, DAY_S, JOB_S_MAX, RETENTION_DAYS, RETENTION_S, Time};
@@ -74,7 +74,7 @@ impl Backup {
     }
 }
 
-impl State {
+impl MachineState {
     #[track_caller]
     pub fn backup(&self, number: Number) -> &Backup {
         self.backups.get(number).known("a backup")

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::State;
+use super::MachineState;
 use super::tables::TableFacts;
 use crate::Item;
 use crate::step::variable;
@@ -115,7 +115,7 @@ impl TableFacts {
     }
 }
 
-impl State {
+impl MachineState {
     /// Whether an item of any table would become due during a wait of this length.
     pub fn would_expire(&self, seconds: i64) -> bool {
         let end_s = self.now.s_min + seconds;

@@ -5,7 +5,7 @@
 
 use serde_json::{Value, json};
 
-use super::State;
+use super::MachineState;
 use super::tables::Snapshot;
 use crate::canonical::is_same_item;
 use crate::contents::TableContents;
@@ -69,7 +69,7 @@ impl PeriodRecord {
     }
 }
 
-impl State {
+impl MachineState {
     #[track_caller]
     pub fn export(&self, number: Number) -> &Exported {
         self.exports.get(number).known("an export")

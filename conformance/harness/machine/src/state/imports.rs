@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::State;
+use super::MachineState;
 use crate::Item;
 use crate::attribute::Scalar;
 use crate::canonical::key_id;
@@ -21,7 +21,7 @@ pub(crate) struct Imported {
     pub is_valid: bool,
 }
 
-impl State {
+impl MachineState {
     /// The result of an import. `None` if that is uncertain, or if no item is valid.
     pub fn imported(&self, import: &Import) -> Option<Imported> {
         let definition = &import.definition;

@@ -2,7 +2,7 @@
 
 use lookback_cases::program::Call;
 
-use super::State;
+use super::MachineState;
 use super::tables::{Shape, Snapshot};
 use crate::Origin;
 use crate::contents::TableContents;
@@ -44,7 +44,7 @@ impl StartedJob {
     }
 }
 
-impl State {
+impl MachineState {
     /// Whether a running job is making the table of this full name.
     pub fn is_creating_table(&self, full_name: &str) -> bool {
         let mut tables = self.jobs.iter().filter_map(StartedJob::new_table);

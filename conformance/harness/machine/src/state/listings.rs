@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::State;
+use super::MachineState;
 use super::backups::{Backup, Existence};
 use crate::operation::{Name, Number};
 use crate::time::{INSTANT_S, Time};
@@ -37,7 +37,7 @@ pub(crate) fn is_before(one: Time, other: Time) -> Option<bool> {
     Some(distance_s > 0)
 }
 
-impl State {
+impl MachineState {
     pub fn listed_backups(&self, filter: BackupFilter) -> ListedBackups {
         let mut listed = ListedBackups::default();
         for (number, backup) in self.backups.iter().enumerate() {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use lookback_cases::json::Json;
 use serde_json::{Value, json};
 
-use super::State;
+use super::MachineState;
 use super::window::Window;
 use crate::Known;
 use crate::attribute::Attribute;
@@ -93,7 +93,7 @@ impl Shape {
     }
 }
 
-impl State {
+impl MachineState {
     /// The names of the tables that exist, in alphabetical order.
     pub fn table_names(&self) -> Vec<Name> {
         self.positions.keys().copied().collect()

@@ -2,7 +2,7 @@
 
 use lookback_cases::program::Call;
 
-use super::State;
+use super::MachineState;
 use super::exports::DESCRIBED_S_MAX;
 use crate::operation::{Export, Name, Number};
 use crate::time::{BAND_S, HOUR_S, TRANSACTION_TOKEN_S, Time};
@@ -63,7 +63,7 @@ pub(crate) enum TokenStatus {
     Expired,
 }
 
-impl State {
+impl MachineState {
     pub fn token_status(&self, sent: &RepeatableRequest) -> TokenStatus {
         let lifetime_s = match sent.kind {
             SentKind::Transaction(_) => TRANSACTION_TOKEN_S,

@@ -2,7 +2,7 @@
 //!
 //! An *instant* is a time that the program has saved in a variable, identified by its number.
 
-use super::State;
+use super::MachineState;
 use super::tables::{Shape, Snapshot};
 use crate::Known;
 use crate::history::ReadInterval;
@@ -36,7 +36,7 @@ impl Window {
     }
 }
 
-impl State {
+impl MachineState {
     /// `None` if the table does not exist, or has no point-in-time recovery.
     pub fn window(&self, name: Name) -> Option<&Window> {
         self.table(name)?.window.as_ref()

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use super::State;
+use super::MachineState;
 use crate::Item;
 use crate::attribute::Scalar;
 use crate::canonical::{is_same_item, key_id};
@@ -20,7 +20,7 @@ pub(crate) struct WriteResult {
     pub candidates: PossibleItems,
 }
 
-impl State {
+impl MachineState {
     /// The result of one change. `None` unless it is valid, whichever candidate its key holds now.
     pub fn predict_change(
         &self,

@@ -18,7 +18,7 @@ use crate::operation::Operation::{
 use crate::operation::Setting;
 use crate::options::RequestOptions;
 use crate::sample::{TABLE, import, item, key, object, put};
-use crate::state::State;
+use crate::state::MachineState;
 use crate::state::expiry::Spelling;
 use crate::state::tables::Snapshot;
 use crate::time::DAY_S;
@@ -139,7 +139,7 @@ fn a_repeated_transaction_counts_again_only_after_its_ten_minutes() {
         let increment = ItemAction::increment(key("a"));
         let transaction = ItemWrite::new(Route::TRANSACTION_WITH_TOKEN, TABLE, [increment]);
         let mut machine = machine_after(
-            State::default(),
+            MachineState::default(),
             [Operation::Write(transaction), Wait(wait_s)],
         );
         let first_token = 1;
@@ -188,7 +188,7 @@ fn no_object_begins_like_utf_16() {
     };
     let can_upload = |name| {
         let upload = Upload(object(&encoding, vec![key(name)]));
-        machine_after(State::default(), []).attempt(&upload)
+        machine_after(MachineState::default(), []).attempt(&upload)
     };
     assert!(!can_upload("a\0"));
     assert!(can_upload("abcd\0"));
@@ -197,7 +197,7 @@ fn no_object_begins_like_utf_16() {
 #[test]
 #[should_panic = "has lost the table of a snapshot"]
 fn a_snapshot_of_no_table_is_not_taken_for_an_empty_one() {
-    State::default().contents(Snapshot {
+    MachineState::default().contents(Snapshot {
         table: 0,
         interval: ReadInterval::END,
     });

@@ -10,7 +10,7 @@ use lookback_protocol::shape::{self, Kind, Member, Shape};
 use serde_json::{Value, json};
 
 use super::{SEED, SMALL_DATA};
-use crate::Plan;
+use crate::ProgramPlan;
 use crate::goal::fields::{NEVER_SENT, is_never_sent};
 use crate::step::merged;
 
@@ -255,7 +255,7 @@ fn every_field_of_a_request_is_drawn_with_the_others_and_left_out_or_is_excused(
     let mut drawn = Paths::default();
     let mut missing_forms = BTreeSet::from(SHORTEST);
     for turn in sampled_turns() {
-        let steps = Plan::of_turn(SEED, turn, SMALL_DATA, &[])
+        let steps = ProgramPlan::of_turn(SEED, turn, SMALL_DATA, &[])
             .script()
             .program
             .steps;

@@ -7,7 +7,7 @@ use lookback_cases::program::Action;
 use serde_json::Value;
 
 use super::{FULL_DATA, SEED, SMALL_DATA};
-use crate::{Api, Feature, Goal, GoalGroup, Plan};
+use crate::{Api, Feature, Goal, GoalGroup, ProgramPlan};
 
 const FAULTS: [Fault; 6] = [
     Fault::CleanStop,
@@ -28,7 +28,7 @@ fn open_after(turn_count: u64) -> Vec<String> {
     let all = all_goals();
     let mut open = all.clone();
     for turn in 0..turn_count {
-        let mut plan = Plan::of_turn(SEED, turn, SMALL_DATA, &FAULTS);
+        let mut plan = ProgramPlan::of_turn(SEED, turn, SMALL_DATA, &FAULTS);
         let aims_at_open_goal = open.iter().any(|goal| Some(goal.group()) == plan.group());
         if !aims_at_open_goal {
             continue;
@@ -56,7 +56,7 @@ fn a_program_takes_the_only_open_goal() {
     let mut taken = all_goals();
     assert!(taken.remove(&kill));
     for seed in 0..3 {
-        let mut plan = Plan::new(seed, 1, SMALL_DATA).with_one_of(&[Fault::Kill]);
+        let mut plan = ProgramPlan::new(seed, 1, SMALL_DATA).with_one_of(&[Fault::Kill]);
         plan.length = 4;
         plan.prefer_others(&taken);
         assert!(plan.script().goals().any(|(goal, _)| goal == kill));
@@ -65,7 +65,7 @@ fn a_program_takes_the_only_open_goal() {
 
 #[test]
 fn a_goal_whose_result_is_never_read_stays_open() {
-    let whole = Plan::of_turn(SEED, 0, SMALL_DATA, &[Fault::LostResponse]).script();
+    let whole = ProgramPlan::of_turn(SEED, 0, SMALL_DATA, &[Fault::LostResponse]).script();
     let (goal, steps) = whole
         .goals()
         .find(|(goal, _)| matches!(goal, Goal::During(..)))
@@ -76,9 +76,9 @@ fn a_goal_whose_result_is_never_read_stays_open() {
 
 #[test]
 fn each_fault_has_a_short_first_program_that_needs_no_feature() {
-    let plans = (0..).map(|turn| Plan::of_turn(SEED, turn, FULL_DATA, &FAULTS));
+    let plans = (0..).map(|turn| ProgramPlan::of_turn(SEED, turn, FULL_DATA, &FAULTS));
     let mut groups = BTreeSet::new();
-    for plan in plans.take_while(Plan::is_first) {
+    for plan in plans.take_while(ProgramPlan::is_first) {
         let script = plan.script();
         assert!(plan.features.is_empty() && script.program.steps.len() < 100);
         groups.extend(script.goals().map(|(goal, _)| goal.group()));
@@ -115,7 +115,7 @@ fn no_two_capacities_of_a_request_are_equal() {
     let mut has_seen_index_capacity = false;
     // These turns aim at the fields of requests, and so send many capacities.
     for turn in [8, 14, 20] {
-        let steps = Plan::of_turn(SEED, turn, SMALL_DATA, &[])
+        let steps = ProgramPlan::of_turn(SEED, turn, SMALL_DATA, &[])
             .script()
             .program
             .steps;

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::{FULL_DATA, SEED, SMALL_DATA};
 use crate::write::LARGE;
-use crate::{Feature, Path, Plan, fixed_scripts};
+use crate::{Feature, Path, ProgramPlan, fixed_scripts};
 
 const MEBIBYTE: usize = 1 << 20;
 
@@ -23,7 +23,7 @@ fn every_fixed_scenario_is_possible() {
 #[test]
 fn a_program_is_the_case_that_its_file_gives() {
     for number in [0, 2] {
-        let script = Plan::new(SEED, number, SMALL_DATA)
+        let script = ProgramPlan::new(SEED, number, SMALL_DATA)
             .on_real_clock(7_200)
             .script();
         let text = script.case_file("t", "", "").to_string();
@@ -43,7 +43,8 @@ fn a_program_is_the_case_that_its_file_gives() {
 #[test]
 fn a_service_without_any_feature_gets_a_valid_program_in_every_turn() {
     for number in 0..4 {
-        let mut plan = Plan::new(SEED, number, FULL_DATA).with_one_of(&[Fault::LostResponse]);
+        let mut plan =
+            ProgramPlan::new(SEED, number, FULL_DATA).with_one_of(&[Fault::LostResponse]);
         plan.features.clear();
         assert!(!plan.script().named(String::new()).steps.is_empty());
     }
@@ -77,7 +78,7 @@ fn difficult_bytes_of_step(step: &Value) -> usize {
 #[test]
 fn the_second_program_takes_over_a_mebibyte_of_difficult_text_through_each_path() {
     for seed in 0..3 {
-        let script = Plan::new(seed, 1, FULL_DATA).script();
+        let script = ProgramPlan::new(seed, 1, FULL_DATA).script();
         let mut paths = BTreeSet::new();
         for (step, origin) in script.program.steps.iter().zip(&script.origins) {
             if difficult_bytes_of_step(&step.file()) > MEBIBYTE {
@@ -93,7 +94,7 @@ proptest! {
 
     #[test]
     fn a_program_depends_on_its_plan_alone_and_uses_only_its_features(seed: u64, number in 0..64_u64) {
-        let plan = Plan::new(seed, number, SMALL_DATA);
+        let plan = ProgramPlan::new(seed, number, SMALL_DATA);
         let file = plan.script().file();
         prop_assert!(file == plan.script().file());
         let text = file.to_string();

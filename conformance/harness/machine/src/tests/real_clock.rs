@@ -6,9 +6,9 @@ use super::{SEED, SMALL_DATA, machine_after};
 use crate::operation::Operation::{self, Await, SaveInstant, Wait};
 use crate::operation::RestoreSource;
 use crate::sample::{TABLE, key, put};
-use crate::state::State;
+use crate::state::MachineState;
 use crate::time::{INSTANT_S, LAG_WAIT_S, NO_LAG_WAIT_S};
-use crate::{Feature, Plan};
+use crate::{Feature, ProgramPlan};
 
 const FIRST_INSTANT: RestoreSource = RestoreSource::Instant {
     table: TABLE,
@@ -18,7 +18,7 @@ const FIRST_INSTANT: RestoreSource = RestoreSource::Instant {
 #[test]
 fn an_operation_that_needs_more_time_than_is_left_is_not_possible() {
     let can_restore = |wait_s_max, feature: Option<Feature>| {
-        let state = State::new(feature).on_real_clock(wait_s_max);
+        let state = MachineState::new(feature).on_real_clock(wait_s_max);
         let earlier = [
             Operation::enable_recovery(TABLE),
             Wait(INSTANT_S),
@@ -38,7 +38,7 @@ fn an_operation_that_needs_more_time_than_is_left_is_not_possible() {
 #[test]
 fn a_restore_after_the_latest_restorable_time_may_be_older_but_not_newer() {
     // The time suffices for the three waits below, but not for waiting until the instant is restorable.
-    let state = State::new([Feature::RecentRestores]).on_real_clock(15);
+    let state = MachineState::new([Feature::RecentRestores]).on_real_clock(15);
     let operations = [
         put(key("before the window")),
         Wait(5),
@@ -62,7 +62,7 @@ fn a_restore_after_the_latest_restorable_time_may_be_older_but_not_newer() {
 fn no_program_waits_longer_than_a_real_clock_allows() {
     let limits_s = [1, 20, 75, 75, 75, 200, 800, 1_200, 2_000];
     for (number, wait_s_max) in limits_s.into_iter().enumerate() {
-        let mut plan = Plan::new(SEED, number as u64, SMALL_DATA).on_real_clock(wait_s_max);
+        let mut plan = ProgramPlan::new(SEED, number as u64, SMALL_DATA).on_real_clock(wait_s_max);
         let without_lag_s = plan.script().named(String::new()).waits_s_without_lag();
         plan.features.remove(&Feature::NoLag);
         let with_lag_s = plan.script().named(String::new()).waits_s();

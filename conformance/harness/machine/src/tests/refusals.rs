@@ -8,7 +8,7 @@ use crate::operation::Operation::{self, CreateBackup, SaveInstant, Wait};
 use crate::operation::RestoreSource;
 use crate::refusal::{Obstacle, PlannedRefusal};
 use crate::sample::TABLE;
-use crate::state::State;
+use crate::state::MachineState;
 use crate::time::DAY_S;
 use crate::{Api, Feature};
 
@@ -18,7 +18,7 @@ fn error_of_restore(
     source: RestoreSource,
     obstacle: Obstacle,
 ) -> Option<String> {
-    let mut machine = machine_after(State::new([Feature::PointInTime]), earlier.to_vec());
+    let mut machine = machine_after(MachineState::new([Feature::PointInTime]), earlier.to_vec());
     let operation = match source {
         RestoreSource::Backup(_) => Api::RestoreTableFromBackup,
         _ => Api::RestoreTableToPointInTime,

@@ -10,7 +10,7 @@ use super::{applied, calls, requests, slice, without_statements};
 use crate::json::{Json, children};
 use crate::sequence::Sequence;
 use crate::step;
-use crate::symptom::Failure;
+use crate::symptom::TrackedFailure;
 
 const ONE_COMPANION: usize = 1;
 const SEVERAL_COMPANIONS: usize = 8;
@@ -19,7 +19,7 @@ const WRITE_BYTES_MAX: [usize; 2] = [1024, 32 * 1024];
 
 /// The guesses, roughly from smallest to largest. All but one start from the *slice*: the steps on which the failing last step depends. A
 /// guess that cannot be built is left out.
-pub fn guesses(sequence: &Sequence, failure: &Failure) -> Vec<Sequence> {
+pub fn guesses(sequence: &Sequence, failure: &TrackedFailure) -> Vec<Sequence> {
     let sliced = applied(sequence, &slice::sliced(sequence));
     // Reduces `base` to the writes of the wrong item, and of up to `companion_count` companions.
     let with_few_keys = |base: &Sequence, companion_count: usize| {

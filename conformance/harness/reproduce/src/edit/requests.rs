@@ -9,7 +9,7 @@ use super::{Edit, as_transaction, both, edit, remove_part, replace_step};
 use crate::json::{Json, child, only_field, segments};
 use crate::sequence::Sequence;
 use crate::source;
-use crate::step::{Action, Entry, Step};
+use crate::step::{Action, RequestEntry, Step};
 
 /// A batch or a transaction with up to so many writes is taken apart.
 const SINGLE_WRITES_MAX: usize = 3;
@@ -105,7 +105,7 @@ pub fn single_writes(sequence: &Sequence) -> Vec<Edit> {
 }
 
 /// An entry of a batch or a transaction as a request of its own: both `Put` and `PutRequest` become a PutItem.
-fn single_write(step: &Step, entry: &Entry<'_>) -> Option<Step> {
+fn single_write(step: &Step, entry: &RequestEntry<'_>) -> Option<Step> {
     let (kind, fields) = only_field(entry.value)?;
     let mut input = fields.clone();
     if !input.has("TableName") {

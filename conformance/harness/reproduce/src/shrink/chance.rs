@@ -5,9 +5,9 @@
 //! runs: even at half the rate, all of them pass with a probability of 0.9^50, or 0.5%.
 
 use super::service::Likeness;
-use super::{Failing, NotReproduced, Service, Shrinker};
+use super::{Failing, NotReproduced, ServiceUnderTest, Shrinker};
 use crate::sequence::Sequence;
-use crate::symptom::Failure;
+use crate::symptom::TrackedFailure;
 
 /// How many failures a measurement waits for before shrinking. If no run passes meanwhile, the failure counts as reliable.
 pub const FAILURES_BEFORE_SHRINKING: u32 = 2;
@@ -69,11 +69,15 @@ impl Rate {
     }
 }
 
-impl<S: Service> Shrinker<'_, S> {
+impl<S: ServiceUnderTest> Shrinker<'_, S> {
     /// Whether a candidate that has failed once may replace the smallest failing case so far. An edit can make a race between concurrent
     /// steps rare, and one lucky run would then trade a case that always fails for one that seldom does. So such a candidate runs again,
     /// and has to show the failure `wanted` each time.
-    pub(super) async fn is_as_reliable(&self, candidate: &Sequence, wanted: &Failure) -> bool {
+    pub(super) async fn is_as_reliable(
+        &self,
+        candidate: &Sequence,
+        wanted: &TrackedFailure,
+    ) -> bool {
         let is_already_flaky = self.runs_per_candidate > 1;
         if is_already_flaky || !candidate.is_race() {
             // A failure that is already flaky has no reliability to lose, and only a case with a race can become flaky.

@@ -18,13 +18,13 @@ use std::collections::BTreeSet;
 use lookback_cases::finding::StepKind;
 
 use super::service::Likeness;
-use super::{Failing, NotReproduced, Service, Shrinker, chance};
+use super::{Failing, NotReproduced, ServiceUnderTest, Shrinker, chance};
 use crate::oracle::{self, Completed, Rejections};
 use crate::sequence::Sequence;
 use crate::start::{self, FinalCheck};
 use crate::step::{self, Step};
 use crate::subject::TrackedItem;
-use crate::symptom::Failure;
+use crate::symptom::TrackedFailure;
 use crate::{edit, field, tidy};
 
 /// How often a sequence runs at most, each time without the steps that the service got wrong for unrelated reasons.
@@ -44,7 +44,7 @@ enum Assumed {
 }
 
 /// The index of the last step of the case that the failure needs. `None` if any later step may be needed.
-pub fn last_needed_step(failure: &Failure) -> Option<usize> {
+pub fn last_needed_step(failure: &TrackedFailure) -> Option<usize> {
     // A backup, a restore or an export has changed the table that it should only read. The failure names the step that has started that
     // job, but only a later step can notice the change.
     if failure.is_changed_source() {
@@ -57,7 +57,7 @@ pub fn last_needed_step(failure: &Failure) -> Option<usize> {
 fn with_endings(
     whole: &Sequence,
     suspects: &[usize],
-    failure: &Failure,
+    failure: &TrackedFailure,
 ) -> (Sequence, Vec<FinalCheck>) {
     let finding = failure.finding();
     // If a field of a response is wrong, `assertion` says what a step has to check to show that. Such a failure has exactly one ending.
@@ -71,7 +71,7 @@ fn with_endings(
 }
 
 /// The guesses in the order in which they are tried, without duplicates. `sequence` itself comes last.
-fn guesses(sequence: Sequence, failure: &Failure, assumed: Assumed) -> Vec<Sequence> {
+fn guesses(sequence: Sequence, failure: &TrackedFailure, assumed: Assumed) -> Vec<Sequence> {
     let mut parts = edit::guesses(&sequence, failure);
     let mut bases = Vec::new();
     if assumed == Assumed::Reliable {
@@ -138,12 +138,12 @@ fn without_concurrency(sequence: &Sequence) -> Option<Sequence> {
     Some(sequence.clone())
 }
 
-impl<S: Service> Shrinker<'_, S> {
+impl<S: ServiceUnderTest> Shrinker<'_, S> {
     /// The first sequence that passes on the model and shows the failure on the service.
     pub(super) async fn first_failing(
         &mut self,
         whole: &Sequence,
-        failure: &Failure,
+        failure: &TrackedFailure,
     ) -> Result<Failing, NotReproduced> {
         (self.limits.progress)(0, whole.steps.len());
         let (positions, failure) = self.suspects(whole, failure).await;
@@ -174,7 +174,11 @@ impl<S: Service> Shrinker<'_, S> {
     /// The positions of the steps of `whole` from which the failure may come, and the failure as they show it. One step of a case, such as a
     /// loop, may have become many steps of `whole`. If so, this runs them on the service to find the one that fails. If that does not
     /// succeed, all of them remain suspects.
-    async fn suspects(&self, whole: &Sequence, failure: &Failure) -> (Vec<usize>, Failure) {
+    async fn suspects(
+        &self,
+        whole: &Sequence,
+        failure: &TrackedFailure,
+    ) -> (Vec<usize>, TrackedFailure) {
         let positions = start::suspect_positions(whole, failure.finding());
         let is_of_preparation = failure.finding().step.kind == StepKind::Preparation;
         let can_be_located = last_needed_step(failure).is_some() || is_of_preparation;
@@ -192,15 +196,16 @@ impl<S: Service> Shrinker<'_, S> {
         &self,
         whole: &Sequence,
         positions: &[usize],
-        wanted: &Failure,
-    ) -> Option<Failure> {
+        wanted: &TrackedFailure,
+    ) -> Option<TrackedFailure> {
         let mut sequence = with_only_suspects_asserting(whole, positions)?;
-        let is_of_suspect =
-            |failure: &&Failure| failure.position().is_some_and(|at| positions.contains(&at));
+        let is_of_suspect = |failure: &&TrackedFailure| {
+            failure.position().is_some_and(|at| positions.contains(&at))
+        };
         for _ in 0..RERUNS_MAX {
             let program = sequence.program(self.clause)?;
             let result = self.service.run(program).await?;
-            let failures = Failure::all_of(&result.failure?);
+            let failures = TrackedFailure::all_of(&result.failure?);
             let of_suspects = Vec::from_iter(failures.iter().filter(is_of_suspect));
             if let Some(found) = Likeness::Similar.best_match(&of_suspects, wanted) {
                 return Some(found.clone());
@@ -209,7 +214,7 @@ impl<S: Service> Shrinker<'_, S> {
                 return None;
             }
             // Another failure has ended the run too early, so run again without its step.
-            let blocking = failures.iter().filter_map(Failure::position).max()?;
+            let blocking = failures.iter().filter_map(TrackedFailure::position).max()?;
             *sequence.steps.get_mut(blocking)? = placeholder();
         }
         None
@@ -221,7 +226,7 @@ impl<S: Service> Shrinker<'_, S> {
         &mut self,
         ending: &FinalCheck,
         whole: &Sequence,
-        failure: &Failure,
+        failure: &TrackedFailure,
         assumed: Assumed,
     ) -> Result<Failing, NotReproduced> {
         let mut sequence = ending.applied_to(whole, failure.finding());
@@ -302,7 +307,7 @@ impl<S: Service> Shrinker<'_, S> {
     async fn run_guess(
         &self,
         guess: Sequence,
-        wanted: &Failure,
+        wanted: &TrackedFailure,
         likeness: Likeness,
     ) -> Result<Failing, NotReproduced> {
         let mut last_failing = None;
@@ -318,7 +323,7 @@ impl<S: Service> Shrinker<'_, S> {
             } = completed;
             let seen = self.run_until_failing(&sequence, wanted, likeness).await;
             let wrong_steps =
-                BTreeSet::from_iter(seen.earlier.iter().filter_map(Failure::position));
+                BTreeSet::from_iter(seen.earlier.iter().filter_map(TrackedFailure::position));
             if let Some(failure) = seen.matching {
                 last_failing = Some(Failing {
                     sequence: sequence.clone(),

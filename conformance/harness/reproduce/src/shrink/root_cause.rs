@@ -5,9 +5,9 @@
 //! already lacks it, the defect is in the restore, and the test needs no export.
 
 use super::service::Likeness;
-use super::{Failing, Service, Shrinker, first};
+use super::{Failing, ServiceUnderTest, Shrinker, first};
 use crate::sequence::Sequence;
-use crate::symptom::Failure;
+use crate::symptom::TrackedFailure;
 use crate::{literal, oracle, step};
 
 /// For each restored or imported table (a *copy*), a sequence of the steps up to its creation, followed by a Scan of its items. The
@@ -40,7 +40,7 @@ fn checks_of_copies(sequence: &Sequence) -> Vec<Sequence> {
     sequences
 }
 
-impl<S: Service> Shrinker<'_, S> {
+impl<S: ServiceUnderTest> Shrinker<'_, S> {
     /// Looks for an earlier failure within `best`, the smallest failing case so far, and returns a case that ends with it. That is the
     /// first step before the final check which the service already gets wrong, or else a new Scan of the first wrong copy.
     ///
@@ -76,7 +76,7 @@ impl<S: Service> Shrinker<'_, S> {
     }
 
     /// The first restored or imported table that has wrong items: the sequence that shows it, and the failure.
-    async fn first_wrong_copy(&self, best: &Failing) -> Option<(Sequence, Failure)> {
+    async fn first_wrong_copy(&self, best: &Failing) -> Option<(Sequence, TrackedFailure)> {
         for sequence in checks_of_copies(&best.sequence) {
             if self.is_out_of_budget() {
                 break;

@@ -17,11 +17,11 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use super::service::Likeness;
-use super::{Failing, Service, Shrinker};
+use super::{Failing, ServiceUnderTest, Shrinker};
 use crate::edit::{self, Edit, Pass};
 use crate::reproduction::ShrinkEnding;
 use crate::sequence::Sequence;
-use crate::symptom::Failure;
+use crate::symptom::TrackedFailure;
 use crate::{margins, oracle};
 
 /// With more edits than this, the search gives up on a size of chunks early, because the bug probably needs a large amount of data.
@@ -42,7 +42,7 @@ enum CandidateOutcome {
     Rejected,
 }
 
-impl<S: Service> Shrinker<'_, S> {
+impl<S: ServiceUnderTest> Shrinker<'_, S> {
     /// Applies all passes, again and again, until none improves the case.
     pub(super) async fn apply_all_passes(&mut self, best: &mut Failing) -> ShrinkEnding {
         while !self.is_out_of_budget() {
@@ -252,7 +252,7 @@ fn hash_of(sequence: &Sequence) -> Option<u64> {
 
 /// Whether `failure`, which an edit of `best` has produced, is certainly a second defect. If it could be the defect of `best` in another
 /// form, the result is false.
-fn is_other_defect(failure: &Failure, edited: &Sequence, best: &Failing) -> bool {
+fn is_other_defect(failure: &TrackedFailure, edited: &Sequence, best: &Failing) -> bool {
     if let Some(subject) = &edited.subject
         && let Some(subject_before) = &best.sequence.subject
         && let Some(wrong_key) = failure.key()

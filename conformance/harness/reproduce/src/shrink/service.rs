@@ -13,7 +13,7 @@ use lookback_cases::run::CaseResult;
 use super::{Failing, NotReproduced, Shrinker};
 use crate::sequence::Sequence;
 use crate::step::{self, Access, Step};
-use crate::symptom::Failure;
+use crate::symptom::TrackedFailure;
 
 /// The length of a shortened wait on a real clock. It is over a second, so that timestamps before and after it still differ.
 const SHORT_WAIT_S: f64 = 1.5;
@@ -24,12 +24,12 @@ const SHORT_VIRTUAL_TIMEOUT_S: f64 = 0.1;
 const SHORT_REAL_TIMEOUT_S: f64 = 1.0;
 
 /// The service under test.
-pub trait Service {
+pub trait ServiceUnderTest {
     /// `None` if the service cannot run the program.
     fn run(&self, program: Program) -> impl Future<Output = Option<CaseResult>>;
 }
 
-impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Service for S {
+impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> ServiceUnderTest for S {
     fn run(&self, program: Program) -> impl Future<Output = Option<CaseResult>> {
         self(program)
     }
@@ -49,9 +49,9 @@ impl Likeness {
     /// The first failure that is the same as `wanted`. If there is none and `self` is `Similar`, the first that is similar to it.
     pub(super) fn best_match<'f>(
         self,
-        failures: &[&'f Failure],
-        wanted: &Failure,
-    ) -> Option<&'f Failure> {
+        failures: &[&'f TrackedFailure],
+        wanted: &TrackedFailure,
+    ) -> Option<&'f TrackedFailure> {
         let same = failures.iter().find(|it| it.is_like(wanted));
         if same.is_some() || self == Self::Same {
             return same.copied();
@@ -64,15 +64,20 @@ impl Likeness {
 #[derive(Default)]
 pub(super) struct RunFailures {
     /// The failure of the final check that matches the wanted failure.
-    pub matching: Option<Failure>,
+    pub matching: Option<TrackedFailure>,
     /// The failures of the final check, if none matches the wanted failure.
-    pub unmatched: Vec<Failure>,
+    pub unmatched: Vec<TrackedFailure>,
     /// The first failure of each step before the final check.
-    pub earlier: Vec<Failure>,
+    pub earlier: Vec<TrackedFailure>,
 }
 
 impl RunFailures {
-    fn of(result: &CaseResult, sequence: &Sequence, wanted: &Failure, likeness: Likeness) -> Self {
+    fn of(
+        result: &CaseResult,
+        sequence: &Sequence,
+        wanted: &TrackedFailure,
+        likeness: Likeness,
+    ) -> Self {
         // If the wanted failure is a missing response, any lost connection counts, at whichever step.
         if matches!(wanted.finding().got, Got::NoResponse { .. }) && result.lost_its_connection() {
             return Self {
@@ -82,7 +87,7 @@ impl RunFailures {
         }
         let mut of_check = Vec::new();
         let mut earlier = Vec::new();
-        for failure in result.failure.iter().flat_map(Failure::all_of) {
+        for failure in result.failure.iter().flat_map(TrackedFailure::all_of) {
             // Ignore that a backup, a restore or an export has changed the table which it should only read. Only the case runner detects
             // that, so it would not stop a generated test.
             if failure.is_changed_source() {
@@ -96,7 +101,7 @@ impl RunFailures {
                 earlier.push(failure);
             }
         }
-        earlier.sort_by_key(Failure::position);
+        earlier.sort_by_key(TrackedFailure::position);
         earlier.dedup_by_key(|failure| failure.position());
 
         // If shrinking tracks one wrong item, only a failure about that item can match.
@@ -149,13 +154,13 @@ fn shortened(sequence: &Sequence, has_movable_clock: bool) -> Vec<Step> {
     steps
 }
 
-impl<S: Service> Shrinker<'_, S> {
+impl<S: ServiceUnderTest> Shrinker<'_, S> {
     /// Runs a sequence up to `runs_per_candidate` times, until its final check shows the `wanted` failure. Returns the result of the last
     /// run.
     pub(super) async fn run_until_failing(
         &self,
         sequence: &Sequence,
-        wanted: &Failure,
+        wanted: &TrackedFailure,
         likeness: Likeness,
     ) -> RunFailures {
         let mut last = RunFailures::default();
@@ -172,7 +177,7 @@ impl<S: Service> Shrinker<'_, S> {
     }
 
     /// Whether the final check of a sequence shows the same failure as `wanted`, and not only a similar one.
-    pub(super) async fn fails_with(&self, sequence: &Sequence, wanted: &Failure) -> bool {
+    pub(super) async fn fails_with(&self, sequence: &Sequence, wanted: &TrackedFailure) -> bool {
         let seen = self
             .run_until_failing(sequence, wanted, Likeness::Same)
             .await;
@@ -184,7 +189,7 @@ impl<S: Service> Shrinker<'_, S> {
     pub(super) async fn run_once(
         &self,
         sequence: &Sequence,
-        wanted: &Failure,
+        wanted: &TrackedFailure,
         likeness: Likeness,
     ) -> Option<RunFailures> {
         let shortened = self.with_short_waits(sequence);

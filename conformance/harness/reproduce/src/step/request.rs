@@ -11,7 +11,7 @@ use super::{Action, Step};
 use crate::json::{Json, only_field};
 
 /// One write, PartiQL statement or key of a request, or one line of an uploaded S3 object.
-pub struct Entry<'s> {
+pub struct RequestEntry<'s> {
     /// The JSON pointer to the entry, such as `/TransactItems/2`. Empty if the entry is the whole request.
     pub pointer: String,
     pub value: &'s Value,
@@ -107,12 +107,12 @@ impl Step {
 
     /// The writes, statements, keys or lines that it sends, which the shrinker can remove one by one. A batch or a transaction has an entry
     /// for each element of its lists. A single write or statement is its own only entry.
-    pub fn entries(&self) -> Vec<Entry<'_>> {
+    pub fn entries(&self) -> Vec<RequestEntry<'_>> {
         if self.is_upload() {
             return entries_of_list("", self.sent());
         }
         if self.is_single_statement() || self.calls_any(&[PutItem, UpdateItem, DeleteItem]) {
-            return vec![Entry {
+            return vec![RequestEntry {
                 pointer: String::new(),
                 value: self.input(),
             }];
@@ -135,8 +135,8 @@ impl Step {
     }
 }
 
-fn entries_of_list<'s>(list_pointer: &str, list: &'s [Value]) -> Vec<Entry<'s>> {
-    let entries = list.iter().enumerate().map(|(index, value)| Entry {
+fn entries_of_list<'s>(list_pointer: &str, list: &'s [Value]) -> Vec<RequestEntry<'s>> {
+    let entries = list.iter().enumerate().map(|(index, value)| RequestEntry {
         pointer: format!("{list_pointer}/{index}"),
         value,
     });

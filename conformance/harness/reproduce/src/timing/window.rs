@@ -19,7 +19,7 @@ use serde_json::json;
 
 use crate::json::Json;
 use crate::sequence::Sequence;
-use crate::shrink::{Limits, Service};
+use crate::shrink::{Limits, ServiceUnderTest};
 use crate::step::{self, Step, TABLE_PREFIX};
 
 const IS_ENABLED: &str = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
@@ -48,7 +48,7 @@ const PROBES_ON_REAL_CLOCK: &[(u32, RestorableLag)] = &[(3, RestorableLag::Follo
 impl RestorableLag {
     /// Classifies the service by running probes with increasing waits. The first probe that passes decides. The result is `Stuck` if none
     /// passes, which includes a service that lags on a real clock, and a run that is stopped before the probes.
-    pub async fn of(service: &impl Service, limits: Limits<'_>) -> Self {
+    pub async fn of(service: &impl ServiceUnderTest, limits: Limits<'_>) -> Self {
         let probes = if limits.has_movable_clock {
             PROBES_ON_MOVABLE_CLOCK
         } else {

@@ -4,7 +4,7 @@
 use std::fmt::Debug;
 
 use lookback_cases::expectations::Expectations;
-use lookback_cases::resume::state::State;
+use lookback_cases::resume::state::RunProgress;
 use lookback_check::report::Report;
 use lookback_explore::judge::items::known::{KnownCauses, Matchers};
 use lookback_explore::report as explore_report;
@@ -17,14 +17,14 @@ pub fn check(input: &[u8]) {
         return;
     };
     round_trip::<Expectations>(&text, 1);
-    round_trip::<State>(&text, 2);
+    round_trip::<RunProgress>(&text, 2);
     // A report reads its findings from their wording, and writes them in today's.
     if let Ok(report) = lookback_files::read::<Report>(&text, 1) {
         let written = serde_json::to_string(&report).unwrap();
         let read: Report = lookback_files::read(&written, 1).unwrap();
         assert_eq!(read.cases.len(), report.cases.len());
     }
-    round_trip::<explore_report::Report>(&text, explore_report::VERSION);
+    round_trip::<explore_report::ItemReport>(&text, explore_report::VERSION);
     round_trip::<Profile>(&text, 1);
     if let Some(known) = round_trip::<KnownCauses>(&text, 1) {
         let _ = Matchers::new(&known);

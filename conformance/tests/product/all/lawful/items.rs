@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use lookback_client::Target;
-use lookback_explore::judge::items::Pair;
+use lookback_explore::judge::items::ServicePair;
 use lookback_explore::run::TargetFactory;
 use lookback_explore::search::items::explore;
-use lookback_explore::settings::{CampaignControl, Plan};
+use lookback_explore::settings::{CampaignControl, ItemSettings};
 use lookback_in_process::model::Model;
 use lookback_reference::{Answer, Buckets, ChoiceKind, Choices, Service, Settings};
 use lookback_traffic::program::Programs;
@@ -43,7 +43,7 @@ fn service(choices: Choices, behaviour: Behaviour) -> TargetFactory {
 
 /// The operations in which a service differs from the model, and `not compared` if a call was not.
 async fn accused_with(choices: Choices, behaviour: Behaviour) -> Vec<String> {
-    let pair = Pair {
+    let pair = ServicePair {
         target: service(choices, behaviour),
         reference: service(Choices::exact(), |call, _| call.forward()),
         permitted: Arc::default(),
@@ -51,7 +51,7 @@ async fn accused_with(choices: Choices, behaviour: Behaviour) -> Vec<String> {
         prefix: "lb-test".to_owned(),
         tears_down: false,
     };
-    let plan = Plan {
+    let plan = ItemSettings {
         seed: 7,
         steps: 1_500,
         jobs: 1,

@@ -11,7 +11,7 @@ use lookback_cases::pattern::Difference;
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_cases::stored::Failure;
 use lookback_check::report::levels::Level;
-use lookback_check::report::paths::{self, Row};
+use lookback_check::report::paths::{self, PathsRow};
 use lookback_check::report::terminal::Layout;
 use lookback_check::report::{Outcome, Report, actions, causes, changes, junit, page};
 use serde_json::{Value, json};
@@ -73,7 +73,7 @@ fn default_report(runs: &[CaseResult]) -> Report {
 }
 
 /// The cell for on-demand backups in a service's row of the Markdown table that shows which recovery paths return right data.
-fn backup_cell(row: Row) -> String {
+fn backup_cell(row: PathsRow) -> String {
     let table = paths::markdown(&[row]);
     table
         .lines()
@@ -110,7 +110,10 @@ async fn different_messages_and_extra_members_do_not_affect_conformance_levels()
         "{:?}",
         strict.levels
     );
-    assert_eq!(backup_cell(Row::of_judged(&CORPUS, &strict)), "right data");
+    assert_eq!(
+        backup_cell(PathsRow::of_judged(&CORPUS, &strict)),
+        "right data"
+    );
 
     // Selects the cases that a service can run without a simulated clock, point-in-time recovery or exports.
     let runs_anywhere = |run: &CaseResult| {
@@ -212,7 +215,7 @@ async fn a_known_data_loss_does_not_mask_a_larger_one() {
 async fn data_is_not_reported_as_correct_without_the_edge_case_datasets() {
     let mut runs = run(&[], RESTORE_CASE).await;
     assert_eq!(
-        backup_cell(Row::of_judged(&CORPUS, &default_report(&runs))),
+        backup_cell(PathsRow::of_judged(&CORPUS, &default_report(&runs))),
         "not judged"
     );
     runs.extend(
@@ -339,9 +342,15 @@ async fn a_restore_that_is_rejected_or_never_completes_is_wrong_data() {
             (report.exit_status(), report.cases[0].tier()),
             (1, Some(Tier::Data))
         );
-        assert_eq!(backup_cell(Row::of_judged(&CORPUS, &report)), "**no data**");
         assert_eq!(
-            backup_cell(Row::of_expectations(&CORPUS, &expectations_from(&runs))),
+            backup_cell(PathsRow::of_judged(&CORPUS, &report)),
+            "**no data**"
+        );
+        assert_eq!(
+            backup_cell(PathsRow::of_expectations(
+                &CORPUS,
+                &expectations_from(&runs)
+            )),
             "**no data**"
         );
     }
@@ -351,8 +360,8 @@ async fn a_restore_that_is_rejected_or_never_completes_is_wrong_data() {
 async fn a_path_is_not_blamed_for_a_defect_of_the_live_table() {
     let runs = run(&[KEEP_TWO_ITEMS], GENERATED_DATA_CASE).await;
     for row in [
-        Row::of_judged(&CORPUS, &default_report(&runs)),
-        Row::of_expectations(&CORPUS, &expectations_from(&runs)),
+        PathsRow::of_judged(&CORPUS, &default_report(&runs)),
+        PathsRow::of_expectations(&CORPUS, &expectations_from(&runs)),
     ] {
         let table = paths::markdown(&[row]);
         // This case alone does not change its table after the backup, so it cannot prove the path.
@@ -389,7 +398,7 @@ async fn items_that_were_not_compared_neither_pass_nor_fail() {
         let runs = run(defects, RESTORE_CASE).await;
         assert_eq!(report(&runs, None, Tier::Data).exit_status(), status);
         assert_eq!(
-            backup_cell(Row::of_judged(&CORPUS, &default_report(&runs))),
+            backup_cell(PathsRow::of_judged(&CORPUS, &default_report(&runs))),
             cell
         );
     }

@@ -86,7 +86,7 @@ async fn the_case_of_a_defect_of_the_afternoon_fails_whenever_it_is_replayed() {
         strikes.then(|| (400, json!({ "__type": "x#ValidationException" })))
     };
     let run = explore(service(rests_after_noon), settings(0)).await;
-    let is_flaky = |it: &Finding| it.detail.starts_with("flaky");
+    let is_flaky = |it: &FailureGroup| it.detail.starts_with("flaky");
     assert!(
         !run.recovery.findings.iter().any(is_flaky),
         "{}",
@@ -109,7 +109,7 @@ async fn the_case_of_a_defect_of_the_afternoon_fails_whenever_it_is_replayed() {
             .unwrap();
         let (explorer, mut summary) = (
             Explorer::new(Arc::new(move || target.clone()), settings(0)),
-            Summary::default(),
+            RecoverySummary::default(),
         );
         explorer
             .replay(std::slice::from_ref(&case), &mut summary)

@@ -16,13 +16,13 @@ fn seeded(steps: u64) -> Settings {
 }
 
 /// What `--update-expectations` writes for a service with this defect.
-async fn written_on(defect: Defect, steps: u64) -> Expectations {
+async fn written_on(defect: Defect, steps: u64) -> ExpectedCauses {
     let mut settings = seeded(steps);
     settings.gate.judges_whole_programs = true;
-    Expectations::default().updated(&explore(service(defect), settings).await)
+    ExpectedCauses::default().updated(&explore(service(defect), settings).await)
 }
 
-async fn compared_with(known: &Expectations, defect: Defect, steps: u64) -> Exploration {
+async fn compared_with(known: &ExpectedCauses, defect: Defect, steps: u64) -> Exploration {
     let mut settings = seeded(steps);
     settings.gate = known.gate(Tier::Wording);
     settings.avoided = known.avoided_features(SEED);
@@ -125,7 +125,7 @@ fn a_file_without_a_seed_is_rejected() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let text = r#"{"version": 1, "seed": null, "recovery": {}, "items": {}}"#;
     fs::write(&file, text).unwrap();
-    let error = Expectations::read(file.path()).unwrap_err();
+    let error = ExpectedCauses::read(file.path()).unwrap_err();
     assert!(error.0.contains("`seed`"));
 }
 

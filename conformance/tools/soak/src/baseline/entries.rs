@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use lookback_command::counted;
-use lookback_gate::baseline::{Entry, Sides, Standing, after_trial};
+use lookback_gate::baseline::{BaselineStanding, Entry, Sides, after_trial};
 use lookback_gate::evidence::{Coverage, Evidence};
 use lookback_reporting::incidents::Incidents;
 
@@ -37,7 +37,7 @@ pub(super) fn what_went_right(baseline: &Shown, defect: &Defect) -> String {
 }
 
 impl Suspect {
-    fn entry(&self, subject: &Subject, standing: Standing, evidence: String) -> Entry {
+    fn entry(&self, subject: &Subject, standing: BaselineStanding, evidence: String) -> Entry {
         let mut entry = Entry::new(standing, subject.title()).with("evidence", evidence);
         let mut expected = "the same as on the baseline";
         if let Some(story) = &self.defect.story {
@@ -100,14 +100,17 @@ impl Suspects {
     }
 
     /// `None` for a suspect that is not worth a line.
-    fn standing(&self, subject: &Subject) -> Option<Standing> {
-        let standing = self.trial.standing(subject).unwrap_or(Standing::Undecided);
+    fn standing(&self, subject: &Subject) -> Option<BaselineStanding> {
+        let standing = self
+            .trial
+            .standing(subject)
+            .unwrap_or(BaselineStanding::Undecided);
         match (subject, standing) {
             (Subject::Cause(_), _) => Some(standing),
             // What is missing or incomplete beside a sure defect is as a rule its consequence.
             _ if self.trial.has_confirmed_regression() => None,
             // A run takes each path by chance.
-            (Subject::Path(_), Standing::Unsteady) => None,
+            (Subject::Path(_), BaselineStanding::Unsteady) => None,
             _ => Some(standing),
         }
     }
@@ -118,8 +121,9 @@ impl Suspects {
         let defects = baseline.defects.iter();
         let repaired =
             defects.filter(|(cause, it)| !self.causes[1].contains(*cause) && change.reaches(it));
-        repaired
-            .map(|(cause, it)| Entry::new(Standing::Better, cause).with("baseline", &it.example))
+        repaired.map(|(cause, it)| {
+            Entry::new(BaselineStanding::Better, cause).with("baseline", &it.example)
+        })
     }
 
     /// Every difference between the builds, and what could not be compared.
@@ -140,22 +144,22 @@ impl Suspects {
         if has_recovery && self.common_paths().is_empty() && !self.trial.has_confirmed_regression()
         {
             let title = "no path brought back an item on both builds";
-            entries.push(self.with_reasons(Entry::new(Standing::Undecided, title)));
+            entries.push(self.with_reasons(Entry::new(BaselineStanding::Undecided, title)));
         }
         let routes = baseline.routes();
         for path in PATHS.into_iter().filter(|_| has_recovery) {
             if !routes.iter().any(|it| it.contains(path)) {
                 let title = format!("{path}: the baseline brings back no item");
-                entries.push(Entry::new(Standing::LeftOut, title));
+                entries.push(Entry::new(BaselineStanding::LeftOut, title));
             }
         }
         if has_recovery && !baseline.features.contains(NAMED_TIME) {
             let title = "restores and exports of a named time: the baseline made none";
-            entries.push(Entry::new(Standing::LeftOut, title));
+            entries.push(Entry::new(BaselineStanding::LeftOut, title));
         }
         if !baseline.unjudged.is_empty() {
             let title = "checks that were not completed on the baseline";
-            entries.push(self.with_reasons(Entry::new(Standing::LeftOut, title)));
+            entries.push(self.with_reasons(Entry::new(BaselineStanding::LeftOut, title)));
         }
         let (mut shared, mut examples) = (Vec::new(), Vec::new());
         for (cause, defect) in &change.defects {
@@ -164,7 +168,7 @@ impl Suspects {
             }
             if self.causes[0].contains(cause) && defect.is_lack {
                 entries.push(Entry::new(
-                    Standing::LeftOut,
+                    BaselineStanding::LeftOut,
                     format!("{cause} by either build"),
                 ));
             } else if self.causes[0].contains(cause) {
@@ -172,15 +176,15 @@ impl Suspects {
                 examples.push(format!("{cause}: {}", defect.example.replace('\n', " ")));
             } else if defect.is_grave && baseline.has_no_verdict_on(defect) {
                 let title = format!("{cause}, where the baseline has no verdict");
-                entries.push(self.with_reasons(Entry::new(Standing::Undecided, title)));
+                entries.push(self.with_reasons(Entry::new(BaselineStanding::Undecided, title)));
             } else {
-                let entry = Entry::new(Standing::NewlyVisible, cause);
+                let entry = Entry::new(BaselineStanding::NewlyVisible, cause);
                 entries.push(entry.with("change", &defect.example));
             }
         }
         if !shared.is_empty() {
             let title = format!("defects of both builds: {}", shared.join("; "));
-            let entry = Entry::new(Standing::LeftOut, title);
+            let entry = Entry::new(BaselineStanding::LeftOut, title);
             entries.push(
                 examples
                     .iter()

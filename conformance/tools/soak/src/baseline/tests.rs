@@ -1,4 +1,4 @@
-use lookback_gate::baseline::{Comparison, Standing};
+use lookback_gate::baseline::{BaselineStanding, Comparison};
 
 use super::*;
 
@@ -23,7 +23,7 @@ fn run(paths: &[(&str, bool)]) -> Shown {
 }
 
 /// The exit status, the number of turns, and the standings other than `LeftOut`. Pair 0 is the first one.
-fn gate(pair: impl Fn(usize) -> [Shown; 2]) -> (u8, usize, Vec<Standing>) {
+fn gate(pair: impl Fn(usize) -> [Shown; 2]) -> (u8, usize, Vec<BaselineStanding>) {
     let mut trial = Suspects::new(pair(0));
     while let Some(turn) = trial.next_turn() {
         trial.note_turn(&turn, &pair(trial.turn_count + 1));
@@ -34,7 +34,9 @@ fn gate(pair: impl Fn(usize) -> [Shown; 2]) -> (u8, usize, Vec<Standing>) {
     }
     .resting_on(trial.evidence());
     let standings = comparison.entries.iter().map(|it| it.standing);
-    let standings = standings.filter(|it| *it != Standing::LeftOut).collect();
+    let standings = standings
+        .filter(|it| *it != BaselineStanding::LeftOut)
+        .collect();
     (comparison.exit_status(), trial.turn_count, standings)
 }
 
@@ -47,13 +49,13 @@ fn the_same_defect_and_a_repair_pass_without_a_turn() {
     assert_eq!(gate(|_| backups([true, true])), (0, 0, vec![]));
     assert_eq!(
         gate(|_| backups([true, false])),
-        (0, 0, vec![Standing::Better])
+        (0, 0, vec![BaselineStanding::Better])
     );
 }
 
 #[test]
 fn a_regression_is_worse_even_in_one_run_of_three() {
-    let worse = vec![Standing::Worse];
+    let worse = vec![BaselineStanding::Worse];
     assert_eq!(gate(|_| backups([false, true])), (1, 6, worse.clone()));
     let (status, _, standings) = gate(|turn| backups([false, turn % 3 == 0]));
     assert_eq!((status, standings), (1, worse));
@@ -62,9 +64,9 @@ fn a_regression_is_worse_even_in_one_run_of_three() {
 #[test]
 fn what_both_show_at_times_passes_and_wrong_data_that_stays_undecided_does_not() {
     let unsteady = gate(|turn| backups([turn == 3, turn != 3]));
-    assert_eq!(unsteady, (0, 3, vec![Standing::Unsteady]));
+    assert_eq!(unsteady, (0, 3, vec![BaselineStanding::Unsteady]));
     let once = gate(|turn| backups([false, turn == 0]));
-    assert_eq!(once, (3, 9, vec![Standing::Undecided]));
+    assert_eq!(once, (3, 9, vec![BaselineStanding::Undecided]));
 }
 
 #[test]
@@ -75,14 +77,14 @@ fn what_the_baseline_never_reached_is_newly_visible() {
             run(&[(BACKUP, false), (RESTORE, true)]),
         ]
     };
-    assert_eq!(gate(pair), (0, 0, vec![Standing::NewlyVisible]));
+    assert_eq!(gate(pair), (0, 0, vec![BaselineStanding::NewlyVisible]));
 }
 
 #[test]
 fn a_path_that_the_change_no_longer_shows_is_not_judged() {
     let both = || run(&[(BACKUP, false), (RESTORE, false)]);
     let lost = gate(|_| [both(), run(&[(BACKUP, false)])]);
-    assert_eq!(lost, (3, 6, vec![Standing::Undecided]));
+    assert_eq!(lost, (3, 6, vec![BaselineStanding::Undecided]));
     let lucky = gate(|turn| match turn {
         0 => [both(), run(&[(BACKUP, false)])],
         _ => backups([false, false]),

@@ -86,7 +86,7 @@ mod tests {
             let run = verdict.map(|verdict| {
                 let run = serde_json::json!({ "id": "", "verdict": verdict, "took_s": 0 });
                 CaseResult::from(
-                    &serde_json::from_value::<lookback_cases::stored::CaseRun>(run).unwrap(),
+                    &serde_json::from_value::<lookback_cases::stored::StoredResult>(run).unwrap(),
                 )
             });
             replacements.finish(replacing, run.as_ref());

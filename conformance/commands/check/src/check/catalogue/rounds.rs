@@ -165,7 +165,7 @@ mod tests {
         let run = |verdict| {
             let run = serde_json::json!({ "id": "", "verdict": verdict, "took_s": 0 });
             CaseResult::from(
-                &serde_json::from_value::<lookback_cases::stored::CaseRun>(run).unwrap(),
+                &serde_json::from_value::<lookback_cases::stored::StoredResult>(run).unwrap(),
             )
         };
         for (result, is_needed) in [

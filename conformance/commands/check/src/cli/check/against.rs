@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use futures::FutureExt as _;
 use futures::future::join_all;
-use lookback_cases::baseline::{CheckId, Examined, table_probe};
+use lookback_cases::baseline::{CheckId, CheckedRun, table_probe};
 use lookback_cases::case::Case;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::CaseResult;
@@ -17,12 +17,12 @@ use lookback_command::{
     Bar, CommandError, INTERRUPTED, Signals, counted, listen, print_diagnostic,
 };
 use lookback_engine::baseline::{Driver, Job, Listing, Logs, Repeater, Rules, RunPair, try_starts};
-use lookback_gate::baseline::{Comparison, Standing};
+use lookback_gate::baseline::{BaselineStanding, Comparison};
 use lookback_reporting::incidents::{IncidentLog, Incidents};
 use lookback_service::baseline::{creates_no_table, of_baseline};
 use tokio::sync::{OnceCell, oneshot};
 
-use super::Check;
+use super::CheckCommand;
 use crate::cli::args::CheckArgs;
 use crate::report::against::{CaseSighting, CaseSuspects, conclude, name_of_cause};
 use crate::report::{CaseReport, Outcome, Report};
@@ -64,7 +64,7 @@ async fn both<T>(
 
 /// The checks in which the first run is worse than the second, and those in which it is better.
 fn differing_checks(runs: [&CaseResult; 2]) -> [Vec<CheckId>; 2] {
-    let [one, other] = &runs.map(|it| Examined::new(it.clone()).results);
+    let [one, other] = &runs.map(|it| CheckedRun::new(it.clone()).results);
     [(one, other), (other, one)].map(|(own, other)| {
         let differences = own.worse_than(other, Tier::Wording);
         differences.iter().map(|it| it.id.clone()).collect()
@@ -72,7 +72,7 @@ fn differing_checks(runs: [&CaseResult; 2]) -> [Vec<CheckId>; 2] {
 }
 
 /// Pairs the results of each case. A case may have run several times.
-fn paired([baseline, change]: BothResults) -> Vec<RunPair<Examined>> {
+fn paired([baseline, change]: BothResults) -> Vec<RunPair<CheckedRun>> {
     let mut of_baseline = BTreeMap::<String, Vec<CaseResult>>::new();
     for result in baseline {
         of_baseline
@@ -83,8 +83,8 @@ fn paired([baseline, change]: BothResults) -> Vec<RunPair<Examined>> {
     let pairs = change.into_iter().filter_map(|result| {
         Some(RunPair {
             sample: result.id.clone(),
-            baseline: Examined::new(of_baseline.get_mut(&result.id)?.pop()?),
-            change: Examined::new(result),
+            baseline: CheckedRun::new(of_baseline.get_mut(&result.id)?.pop()?),
+            change: CheckedRun::new(result),
         })
     });
     pairs.collect()
@@ -209,7 +209,7 @@ impl Builds<'_> {
     }
 }
 
-impl Repeater<Examined> for Builds<'_> {
+impl Repeater<CheckedRun> for Builds<'_> {
     async fn turns_max(&self) -> usize {
         let find_out = async || {
             let (one, other) = tokio::join!(self.baseline.turns_max(), self.change.turns_max());
@@ -222,7 +222,7 @@ impl Repeater<Examined> for Builds<'_> {
     async fn repeat(
         &self,
         turns: &[Vec<Job>],
-    ) -> Result<Vec<Vec<RunPair<Examined>>>, CommandError> {
+    ) -> Result<Vec<Vec<RunPair<CheckedRun>>>, CommandError> {
         const WHERE: &str = "on each build";
         let ids = BTreeSet::from_iter(turns.iter().flatten().map(|it| &it.sample));
         print_diagnostic(&format!(
@@ -248,7 +248,7 @@ impl Repeater<Examined> for Builds<'_> {
     async fn repeat_whole_run(
         &self,
         _suspected: &[&str],
-        on_pair: impl FnMut(RunPair<Examined>),
+        on_pair: impl FnMut(RunPair<CheckedRun>),
     ) -> Result<bool, CommandError> {
         print_diagnostic(&format!(
             "progress: the whole run again, for what did not recur alone, {} s",
@@ -276,7 +276,7 @@ impl Repeater<Examined> for Builds<'_> {
     }
 }
 
-impl<'a> Check<'a> {
+impl<'a> CheckCommand<'a> {
     /// Runs the gate, reports it, and returns the exit status.
     pub(super) async fn run_against_baseline(&self) -> Result<u8, CommandError> {
         let baseline_log = IncidentLog::default();
@@ -296,7 +296,7 @@ impl<'a> Check<'a> {
         self.output
             .publish(comparison, report, outcome, self.corpus)?;
         let mut entries = comparison.entries.iter();
-        if entries.any(|it| it.standing == Standing::Worse) {
+        if entries.any(|it| it.standing == BaselineStanding::Worse) {
             print_diagnostic(
                 "hint: to merge a regression anyway, add the option in its line `accept` (docs/ci.md)",
             );
@@ -457,7 +457,8 @@ impl<'a> Check<'a> {
         let sightings = suspects.sightings();
         for id in &self.args.accept {
             let is_worse = sightings.iter().any(|it| {
-                it.standing == Standing::Accepted && suspects.accepting_names(it).contains(&id)
+                it.standing == BaselineStanding::Accepted
+                    && suspects.accepting_names(it).contains(&id)
             });
             let why = match suspects.pairs_of(id).first() {
                 _ if is_worse || suspects.early_end(id).is_some() => continue,

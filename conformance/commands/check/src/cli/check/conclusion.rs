@@ -7,12 +7,12 @@ use lookback_gate::evidence::Evidence;
 use lookback_service::setup::TargetSetup;
 
 use super::results::Results;
-use super::{Check, clock, evidence, own_cases, pytest};
+use super::{CheckCommand, clock, evidence, own_cases, pytest};
 use crate::cli::profile::left_out_by_smoke;
 use crate::report::{Outcome, Report, promises};
 use crate::traces;
 
-impl Check<'_> {
+impl CheckCommand<'_> {
     /// Adds the checks that go beyond the cases, prints and writes the report, and returns the exit status.
     pub(super) async fn report(
         &mut self,

@@ -4,7 +4,7 @@ use lookback_cases::expectations::KnownDifferences;
 use lookback_cases::run::Verdict;
 use lookback_cases::words;
 use lookback_command::counted;
-use lookback_reproduce::replay::{Listing, ReplayOutcome, Replayed};
+use lookback_reproduce::replay::{ReplayListing, ReplayOutcome, Replayed};
 
 use crate::report::{CaseReport, Report};
 
@@ -58,5 +58,5 @@ pub fn text(before: &Report, now: &Report) -> String {
         .filter(|it| it.outcome != ReplayOutcome::New)
         .count();
     let heading = &format!("--failed: {} run again", counted(count, "case"));
-    format!("{}\n", Listing { heading, cases })
+    format!("{}\n", ReplayListing { heading, cases })
 }

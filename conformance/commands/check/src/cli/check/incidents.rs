@@ -8,10 +8,10 @@ use lookback_gate::outcome::worse;
 use lookback_reporting::incidents::{Excuse, Incident, Incidents};
 use lookback_service::setup::TargetSetup;
 
-use super::Check;
+use super::CheckCommand;
 use crate::report::{Outcome, Report};
 
-impl Check<'_> {
+impl CheckCommand<'_> {
     /// The incidents of a run without a baseline. Expectations excuse those of the cases that they list for that reason.
     pub(super) fn incidents_of(&self, report: &Report, runs: &[CaseResult]) -> Incidents {
         let is_listed = |id: &String| {

@@ -24,7 +24,7 @@ use crate::report::{
 };
 
 /// The reports that the user has asked for.
-pub struct Output<'a> {
+pub struct RequestedReports<'a> {
     args: &'a CheckArgs,
     selection: &'a Selection,
     /// The user's own case files, which the printed rerun commands must name.
@@ -52,7 +52,7 @@ fn option_for_build(value: &Path) -> Option<&'static str> {
     (has_port || text.contains("://")).then_some("--baseline-endpoint URL")
 }
 
-impl<'a> Output<'a> {
+impl<'a> RequestedReports<'a> {
     /// Reads the earlier reports now, because the run may overwrite their files.
     pub fn new(
         args: &'a CheckArgs,

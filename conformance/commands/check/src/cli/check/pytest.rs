@@ -16,12 +16,14 @@ use lookback_client::Target;
 use lookback_command::{Bar, CommandError, INTERRUPTED, counted, listen, print, print_diagnostic};
 use lookback_engine::pool::Pool;
 use lookback_reproduce::files::{self, Folder};
-use lookback_reproduce::{Defect, Failure, Limits, NotReproduced, Reproduction, reproduce};
+use lookback_reproduce::{
+    LikelyDefect, Limits, NotReproduced, Reproduction, TrackedFailure, reproduce,
+};
 use lookback_service::owned::supervise;
 use lookback_service::setup::TargetSetup;
 use serde_json::Value;
 
-use super::Check;
+use super::CheckCommand;
 use crate::cli::args::CheckArgs;
 use crate::report::{CaseReport, Report, causes};
 
@@ -33,7 +35,7 @@ const DURATION_MAX: Duration = Duration::from_secs(600);
 /// A test that this run has written.
 struct WrittenTest<'r> {
     calls: Value,
-    defect: Option<Defect>,
+    defect: Option<LikelyDefect>,
     case_id: &'r String,
     title: String,
     /// Its case, if the user has named that.
@@ -78,15 +80,16 @@ pub fn hint(args: &CheckArgs, report: &Report) -> Option<String> {
 }
 
 /// The failures of a case in `tier` or a more severe one, without those that say no more than another.
-fn distinct_failures(case: &CaseReport, tier: Tier) -> Vec<Failure> {
+fn distinct_failures(case: &CaseReport, tier: Tier) -> Vec<TrackedFailure> {
     let Some(findings) = &case.failure else {
         return Vec::new();
     };
-    let mut failures = Failure::all_of(findings);
+    let mut failures = TrackedFailure::all_of(findings);
     failures.retain(|it| it.finding.tier() <= Some(tier));
-    let mut failures = Failure::without_consequences(failures);
+    let mut failures = TrackedFailure::without_consequences(failures);
     // The status of a failed import says no more than its missing items.
-    let is_import = |it: &Failure| matches!(it.finding.insight, Some(Insight::FailedImport { .. }));
+    let is_import =
+        |it: &TrackedFailure| matches!(it.finding.insight, Some(Insight::FailedImport { .. }));
     if failures.iter().any(is_import) {
         failures.retain(|it| !matches!(it.finding.insight, Some(Insight::Failure { .. })));
     }
@@ -101,7 +104,7 @@ fn distinct_failures(case: &CaseReport, tier: Tier) -> Vec<Failure> {
     failures
 }
 
-impl Check<'_> {
+impl CheckCommand<'_> {
     /// A case that the user has named gets its own test. `--failed` names none.
     fn scope<'r>(&self, case: &'r CaseReport) -> Option<&'r String> {
         let is_named = self.selection.ids.contains(&case.id)
@@ -110,7 +113,7 @@ impl Check<'_> {
     }
 
     /// One failure for each cause: of each case that was named, or else of the whole run.
-    fn failures<'r>(&self, report: &'r Report) -> Vec<(&'r CaseReport, Failure)> {
+    fn failures<'r>(&self, report: &'r Report) -> Vec<(&'r CaseReport, TrackedFailure)> {
         let mut seen = BTreeSet::new();
         let mut failures = Vec::new();
         for case in causes::cases_in_fix_order(report) {
@@ -178,7 +181,7 @@ impl Check<'_> {
     async fn shrink_each(
         &self,
         folder: &Folder,
-        failures: &[(&CaseReport, Failure)],
+        failures: &[(&CaseReport, TrackedFailure)],
         service: &CandidateRunner<'_>,
         bar: &Bar,
     ) -> Result<(), CommandError> {
@@ -242,7 +245,7 @@ impl Check<'_> {
         &self,
         folder: &Folder,
         test: &ShrunkTest<'r, '_>,
-        failure: &Failure,
+        failure: &TrackedFailure,
         written: &mut Vec<WrittenTest<'r>>,
     ) -> Result<String, CommandError> {
         let (judged, shrunk) = (test.judged, test.shrunk);
@@ -310,7 +313,7 @@ struct ShrunkTest<'r, 's> {
     took: Duration,
 }
 
-fn no_test(case: &CaseReport, failure: &Failure, why: &str) -> String {
+fn no_test(case: &CaseReport, failure: &TrackedFailure, why: &str) -> String {
     format!(
         "{}: no test for \"{}\": {why}\n  the case itself is its test, and with --pytest DIR it is shrunk alone: {}\n",
         case.id,

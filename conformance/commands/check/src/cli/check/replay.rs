@@ -11,7 +11,7 @@ use lookback_cases::recording::{Recording, Replay};
 use lookback_cases::run::Options;
 use lookback_command::{CommandError, columns, counted, print};
 
-use super::output::Output;
+use super::output::RequestedReports;
 use crate::check::Selection;
 use crate::cli::args::CheckArgs;
 use crate::cli::progress::Progress;
@@ -26,7 +26,7 @@ pub async fn run(
     selection: &Selection,
     case_files: &[super::case_files::OwnCaseFile],
 ) -> Result<u8, CommandError> {
-    let output = Output::new(args, selection, case_files)?;
+    let output = RequestedReports::new(args, selection, case_files)?;
     let mut expectation_file = args.expectation_file(corpus_source)?;
     let recording = Recording::open(path)?;
     add_placeholders(&mut corpus, &recording);

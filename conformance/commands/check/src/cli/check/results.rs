@@ -15,7 +15,7 @@ use lookback_service::setup::TargetSetup;
 
 use super::disagreement::{self, SpareRecording};
 use super::execute::{self, Steering};
-use super::{Check, clock};
+use super::{CheckCommand, clock};
 use crate::check::{PathQuestion, Sparing};
 use crate::cli::profile::Profile;
 use crate::cli::progress::Progress;
@@ -34,7 +34,7 @@ pub(super) struct Results {
     pub advice: String,
 }
 
-impl Check<'_> {
+impl CheckCommand<'_> {
     /// Runs the cases for which the target's clock leaves time, and cleans up.
     pub(super) async fn run_cases(
         &mut self,

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::baseline::cause::Cause;
+use lookback_cases::baseline::cause::DefectCause;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::finding::{Aspect, Finding, Insight, Tier, mask_volatile};
@@ -11,7 +11,7 @@ use lookback_cases::pattern::difference::shortened;
 use lookback_cases::program::flattened;
 use lookback_cases::{story, words};
 use lookback_command::counted;
-use lookback_gate::baseline::{Entry, Sides, Standing};
+use lookback_gate::baseline::{BaselineStanding, Entry, Sides};
 
 use super::sides::{self, SHOWN_CHARS_MAX};
 use super::{CaseSighting, Sources};
@@ -58,9 +58,9 @@ impl<'a> Example<'a> {
         (*status == 400 && has_passed_check).then(|| message.to_owned())
     }
 
-    fn cause(&self) -> Cause {
+    fn cause(&self) -> DefectCause {
         let lost_check = self.lost_check();
-        Cause::of(
+        DefectCause::of(
             &self.finding,
             lost_check.as_deref(),
             self.title(),
@@ -80,7 +80,7 @@ impl<'a> Example<'a> {
                 self.finding.operation()
             ),
             // The baseline may have rejected the request for a wrong reason, which a title must not ask for.
-            _ if self.sighting.standing == Standing::Better
+            _ if self.sighting.standing == BaselineStanding::Better
                 && let Some(message) = self.lost_check() =>
             {
                 let message = mask_volatile(&words::plain_names(&message));
@@ -153,11 +153,11 @@ fn ids_of(examples: &[Example<'_>]) -> Vec<String> {
 }
 
 /// Makes the last fact of a failing entry the option that accepts all its causes.
-fn add_cause(entry: &mut Entry, cause: &Cause, examples: &[Example<'_>]) {
+fn add_cause(entry: &mut Entry, cause: &DefectCause, examples: &[Example<'_>]) {
     entry.is_grave |= examples
         .iter()
         .any(|it| it.sighting.is_grave_and_uncompared());
-    if entry.standing <= Standing::Undecided {
+    if entry.standing <= BaselineStanding::Undecided {
         let position = entry.facts.iter().position(|(label, _)| label == "accept");
         let option = match position.map(|it| entry.facts.remove(it)) {
             Some((_, earlier)) => format!("{earlier},{}", cause.name()),
@@ -186,7 +186,8 @@ impl Sources<'_> {
         let examples = sightings
             .iter()
             .filter_map(|it| Example::of(self.corpus, it));
-        let mut groups = BTreeMap::<Standing, BTreeMap<Cause, Vec<Example<'_>>>>::new();
+        let mut groups =
+            BTreeMap::<BaselineStanding, BTreeMap<DefectCause, Vec<Example<'_>>>>::new();
         for example in examples {
             let of_standing = groups.entry(example.sighting.standing).or_default();
             of_standing
@@ -195,14 +196,16 @@ impl Sources<'_> {
                 .push(example);
         }
         // A defect that depends on chance or on earlier work is proven in some cases, and left open in others.
-        let mut undecided = groups.remove(&Standing::Undecided).unwrap_or_default();
+        let mut undecided = groups
+            .remove(&BaselineStanding::Undecided)
+            .unwrap_or_default();
         let mut erratic = BTreeSet::new();
-        for (cause, _) in groups.get(&Standing::Worse).into_iter().flatten() {
+        for (cause, _) in groups.get(&BaselineStanding::Worse).into_iter().flatten() {
             if undecided.remove(cause).is_some() {
                 erratic.insert(cause.clone());
             }
         }
-        groups.insert(Standing::Undecided, undecided);
+        groups.insert(BaselineStanding::Undecided, undecided);
         let entries = groups.into_values();
         entries
             .flat_map(|causes| self.entries(causes, &erratic, command))
@@ -212,8 +215,8 @@ impl Sources<'_> {
     /// The entries of causes with one standing, the most important first. `erratic` causes do not show each time.
     fn entries(
         &self,
-        causes: BTreeMap<Cause, Vec<Example<'_>>>,
-        erratic: &BTreeSet<Cause>,
+        causes: BTreeMap<DefectCause, Vec<Example<'_>>>,
+        erratic: &BTreeSet<DefectCause>,
         command: &str,
     ) -> Vec<Entry> {
         let mut causes = Vec::from_iter(causes);
@@ -229,7 +232,7 @@ impl Sources<'_> {
             let is_whole = |entry: &&mut Entry| {
                 entry.cases.first() == ids.first() && ids.iter().all(|id| entry.cases.contains(id))
             };
-            let is_own_rule = matches!(cause, Cause::Unchecked(_));
+            let is_own_rule = matches!(cause, DefectCause::Unchecked(_));
             if !is_own_rule && let Some(whole) = entries.iter_mut().find(is_whole) {
                 whole.facts.push(first.outline(&first.case.id));
                 add_cause(whole, &cause, &examples);
@@ -242,7 +245,7 @@ impl Sources<'_> {
             }
             let trial = self.suspects.trial();
             let needs_whole_run = trial.needs_whole_run(&first.sighting.suspect());
-            let fails_gate = entry.standing <= Standing::Undecided;
+            let fails_gate = entry.standing <= BaselineStanding::Undecided;
             if fails_gate && (erratic.contains(&cause) || needs_whole_run) {
                 entry.repeat = Some(command.to_owned());
                 let note = "it does not show each time, so its case alone may pass";
@@ -257,7 +260,7 @@ impl Sources<'_> {
     /// The entry that tells `first`, the plainest of the `examples` of a cause.
     fn entry(&self, first: &Example<'_>, examples: &[Example<'_>]) -> Entry {
         let (sighting, finding) = (first.sighting, &first.finding);
-        let is_repair = sighting.standing == Standing::Better;
+        let is_repair = sighting.standing == BaselineStanding::Better;
         let mut entry = Entry::new(sighting.standing, first.title());
         let mut baseline = sides::other(sighting, finding);
         let mut change = sides::wrong(sighting, finding);

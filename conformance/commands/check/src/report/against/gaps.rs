@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::baseline::Examined;
+use lookback_cases::baseline::CheckedRun;
 use lookback_cases::case::Case;
 use lookback_cases::finding::{RecoveryPath, mask_volatile};
 use lookback_cases::program::Action;
 use lookback_command::counted;
 use lookback_engine::baseline::{RunPair, Suspect};
-use lookback_gate::baseline::{Entry, Standing};
+use lookback_gate::baseline::{BaselineStanding, Entry};
 
 use super::Sources;
 use crate::report::CaseReport;
@@ -40,13 +40,13 @@ impl Sources<'_> {
 
         entries.extend(unreached(&cases));
         if !self.report.cases.iter().any(CaseReport::is_judged) {
-            let entry = Entry::new(Standing::Undecided, "no case has passed or failed");
+            let entry = Entry::new(BaselineStanding::Undecided, "no case has passed or failed");
             entries.push(self.listed(entry, Vec::new()));
         }
         entries
     }
 
-    fn unfinished(&self, cases: &[(&Case, &[RunPair<Examined>])], command: &str) -> Vec<Entry> {
+    fn unfinished(&self, cases: &[(&Case, &[RunPair<CheckedRun>])], command: &str) -> Vec<Entry> {
         let (trial, mut groups) = (self.suspects.trial(), BTreeMap::<_, Vec<_>>::new());
         for (case, pairs) in cases {
             if let Some((standing, first)) = self.suspects.early_end(&case.id).zip(pairs.first()) {
@@ -62,7 +62,7 @@ impl Sources<'_> {
                 entry.repeat = trial.needs_whole_run(&suspect).then(|| command.to_owned());
                 entry = entry.with("evidence", trial.evidence(&suspect));
             }
-            if standing == Standing::Undecided {
+            if standing == BaselineStanding::Undecided {
                 entry = entry.with("accept", format!("--accept {}", ids.join(",")));
             }
             self.listed(entry, ids)
@@ -84,7 +84,7 @@ impl Sources<'_> {
         let mut untried = BTreeMap::<_, BTreeSet<_>>::new();
         for sighting in self.suspects.sightings() {
             let id = sighting.sample;
-            if sighting.standing == Standing::NewlyVisible
+            if sighting.standing == BaselineStanding::NewlyVisible
                 && !self.suspects.rules.accepted.contains(id)
             {
                 let findings = sighting.difference.defects.iter().map(|it| &it.finding);
@@ -102,7 +102,7 @@ impl Sources<'_> {
                 false => "the change has wrong items, and no case got that far on the baseline",
             };
             let next = format!("compare more cases, with --case {}/", path.group());
-            let entry = Entry::new(Standing::Undecided, format!("{name}: {title}"));
+            let entry = Entry::new(BaselineStanding::Undecided, format!("{name}: {title}"));
             let accept = format!("--accept {}", ids.join(","));
             self.listed(entry.with("next", next).with("accept", accept), ids)
         });
@@ -111,7 +111,7 @@ impl Sources<'_> {
 }
 
 /// Counts the steps that neither build has reached.
-fn unreached(cases: &[(&Case, &[RunPair<Examined>])]) -> Option<Entry> {
+fn unreached(cases: &[(&Case, &[RunPair<CheckedRun>])]) -> Option<Entry> {
     let (mut reasons, mut total) = (BTreeMap::<_, Vec<_>>::new(), 0);
     for (case, pairs) in cases {
         let runs = pairs.iter().flat_map(|it| [&it.baseline, &it.change]);
@@ -143,7 +143,7 @@ fn unreached(cases: &[(&Case, &[RunPair<Examined>])]) -> Option<Entry> {
     });
     let entry = Entry {
         facts: facts.collect(),
-        ..Entry::new(Standing::LeftOut, title)
+        ..Entry::new(BaselineStanding::LeftOut, title)
     };
     (total > 0).then_some(entry)
 }

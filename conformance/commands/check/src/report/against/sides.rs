@@ -4,10 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::baseline::Examined;
+use lookback_cases::baseline::CheckedRun;
 use lookback_cases::finding::{Aspect, Finding, Kind, Place, Shown, StepKind, mask_volatile};
 use lookback_cases::pattern::difference::shortened;
-use lookback_cases::verdict::trail::{Exchange, Trail};
+use lookback_cases::verdict::trail::{Trail, TrailExchange};
 use lookback_cases::words;
 use lookback_command::counted;
 use serde_json::Value;
@@ -17,7 +17,7 @@ use super::CaseSighting;
 /// The length limit of a request or a response, in characters.
 pub(super) const SHOWN_CHARS_MAX: usize = 420;
 
-fn request_text(exchange: &Exchange) -> String {
+fn request_text(exchange: &TrailExchange) -> String {
     format!("{} {}", exchange.operation, exchange.request)
 }
 
@@ -101,7 +101,10 @@ fn is_about_one_response(finding: &Finding) -> bool {
 }
 
 /// The exchange in which `run` was sent the request that a finding of another run is about.
-fn exchange_with_request_of<'r>(run: &'r Examined, finding: &Finding) -> Option<&'r Exchange> {
+fn exchange_with_request_of<'r>(
+    run: &'r CheckedRun,
+    finding: &Finding,
+) -> Option<&'r TrailExchange> {
     let exchanges = &run.run.trail.exchanges;
     let step = &finding.step;
     let has_one_request = matches!(step.kind, StepKind::Call(_) | StepKind::Table);
@@ -116,7 +119,7 @@ fn exchange_with_request_of<'r>(run: &'r Examined, finding: &Finding) -> Option<
 }
 
 /// The field of a successful response that a finding is about, or else the whole response. `None` if there was no response.
-fn response_text(exchange: &Exchange, finding: &Finding) -> Option<String> {
+fn response_text(exchange: &TrailExchange, finding: &Finding) -> Option<String> {
     let (status, raw_body) = exchange.response.as_ref()?;
     let json = exchange.json();
     if *status == 200

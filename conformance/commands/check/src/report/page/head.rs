@@ -9,7 +9,7 @@ use super::PageGate;
 use crate::report::causes::{Cause, failure_counts_by_tier};
 use crate::report::changes::{self, CaseChange};
 use crate::report::levels::{Level, LevelReport};
-use crate::report::paths::Row;
+use crate::report::paths::PathsRow;
 use crate::report::table::{percent, title};
 use crate::report::terminal::stories;
 use crate::report::{CaseReport, Figures, Outcome, Report};
@@ -20,7 +20,7 @@ const LISTED_MAX: usize = 8;
 /// The page header: the target, the table of paths, and four summary figures.
 pub fn header(
     report: &Report,
-    paths: &Row,
+    paths: &PathsRow,
     outcome: &Outcome,
     before: Option<&Report>,
     changes: Option<&[CaseChange]>,
@@ -83,7 +83,7 @@ pub fn header(
 }
 
 /// The stories of the failures. A comparison with a baseline tells its own.
-fn failures(report: &Report, paths: &Row, gate: PageGate<'_>) -> Markup {
+fn failures(report: &Report, paths: &PathsRow, gate: PageGate<'_>) -> Markup {
     let mut failing = Vec::from_iter(&report.cases);
     failing.retain(|it| it.needs_attention() && !matches!(gate, PageGate::Baseline(_)));
     let stories = stories::of(&failing, &paths.blocked_ids(report));
@@ -96,7 +96,7 @@ pub fn against_expectations(outcome: &Outcome) -> Markup {
     html! { section.against { h1 class=(style) { (outcome.text) } } }
 }
 
-fn what_comes_back(report: &Report, paths: &Row) -> Markup {
+fn what_comes_back(report: &Report, paths: &PathsRow) -> Markup {
     let cells = paths.cells_to_show(report);
     html! {
         @if !cells.is_empty() {

@@ -4,7 +4,7 @@ use lookback_cases::blame::strength::CaseEvidence;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::KnownDifferences;
-use lookback_cases::expectations::known::Entry;
+use lookback_cases::expectations::known::KnownFinding;
 use lookback_cases::finding::{Blamed, Kind, RecoveryPath, StepId, StepKind, Tier, Verdict};
 use lookback_cases::run::CaseResult;
 use lookback_cases::verdict::reason::ReasonKind;
@@ -65,7 +65,7 @@ fn without_differences(ending: &CaseEnding) -> Shows {
     }
 }
 
-fn entries(ending: &CaseEnding) -> Option<Vec<&Entry>> {
+fn entries(ending: &CaseEnding) -> Option<Vec<&KnownFinding>> {
     let differences = ending
         .differences
         .as_ref()
@@ -87,8 +87,8 @@ fn is_of_table(step: &StepId) -> bool {
 pub(super) fn live_defect(
     corpus: &Corpus,
     case: &Case,
-    entries: &[&Entry],
-    entry: &Entry,
+    entries: &[&KnownFinding],
+    entry: &KnownFinding,
 ) -> Option<Shows> {
     let losses = entries
         .iter()
@@ -157,8 +157,9 @@ pub(super) fn of_path(
         .filter(|it| column.is_none() || it.recovery_path() == column);
     let own = Vec::from_iter(own);
     let evidence = CaseEvidence::of(corpus, case);
-    let is_strong =
-        |it: &Entry| !evidence.case_strength.is_weak() || evidence.stronger_clause(it).is_some();
+    let is_strong = |it: &KnownFinding| {
+        !evidence.case_strength.is_weak() || evidence.stronger_clause(it).is_some()
+    };
     // Items that nobody is blamed for leave open the path by which they came, and no other.
     let unjudged = entries.iter().filter(|it| it.blamed == Blamed::Unjudged);
     let unjudged = Vec::from_iter(unjudged.map(|it| RecoveryPath::of_comparison(case, &it.step)));
@@ -179,7 +180,7 @@ pub(super) fn of_path(
     let has_crashed = entries
         .iter()
         .any(|it| matches!(it.step.kind, StepKind::Crash(_)));
-    let is_unsupported = |it: &&Entry| it.kind == Kind::EarlyEnd(Verdict::Unsupported);
+    let is_unsupported = |it: &&KnownFinding| it.kind == Kind::EarlyEnd(Verdict::Unsupported);
     if has_other_loss && own.is_empty() && uncompared.is_empty() {
         // Everything was compared and only another path has lost items, so the case speaks neither for nor against this one.
         Shows::NotRun
@@ -204,7 +205,7 @@ pub(super) fn against_path(
     path: RecoveryPath,
     ending: &CaseEnding,
 ) -> Option<Shows> {
-    let is_about_path = |it: &&Entry| match it.blamed {
+    let is_about_path = |it: &&KnownFinding| match it.blamed {
         Blamed::Unjudged => RecoveryPath::of_comparison(case, &it.step) == Some(path),
         blamed => blamed == Blamed::Path(path) && it.tier == Some(Tier::Data),
     };

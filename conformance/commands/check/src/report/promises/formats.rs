@@ -5,7 +5,7 @@ use lookback_reporting::junit::{Status, Test};
 use lookback_reporting::lines::Lines;
 use maud::{Markup, html};
 
-use super::{Answer, PROFILE, Row};
+use super::{Answer, PROFILE, PromiseRow};
 use crate::report::table::title;
 use crate::report::{Outcome, Report};
 
@@ -15,7 +15,7 @@ pub const MARKS: (&str, &str) = ("<!-- promises:begin -->\n", "<!-- promises:end
 /// A narrower terminal would leave an answer only a few words on each line.
 const COLUMNS_MIN: usize = 100;
 
-impl Row {
+impl PromiseRow {
     fn in_words(&self) -> String {
         match &self.reason {
             Some(reason) => format!("{}: {reason}", self.answer.word()),
@@ -91,7 +91,7 @@ pub fn text(
 
 /// The table of a page.
 pub fn section(report: &Report) -> Markup {
-    let style = |row: &Row| match row.answer {
+    let style = |row: &PromiseRow| match row.answer {
         Answer::Kept => "good",
         Answer::Broken => "bad",
         Answer::NotOffered | Answer::NotJudged => "quiet",
@@ -144,7 +144,7 @@ pub fn markdown(reports: &[Report]) -> String {
     let mut table = line("promise", &name) + &line("---", &|_| "---".to_owned());
     for (index, promise) in crate::check::Promise::all().iter().enumerate() {
         table += &line(&promise.text, &|report| {
-            let cell = report.promises.get(index).map(Row::in_markdown);
+            let cell = report.promises.get(index).map(PromiseRow::in_markdown);
             cell.unwrap_or_default()
         });
     }

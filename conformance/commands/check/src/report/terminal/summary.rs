@@ -10,7 +10,7 @@ use lookback_command::counted;
 use lookback_reporting::lines::Lines;
 
 use super::Layout;
-use crate::report::paths::Row;
+use crate::report::paths::PathsRow;
 use crate::report::{CaseReport, Outcome, Report, causes};
 
 /// How many cases or resources a line of a short report names.
@@ -136,7 +136,7 @@ fn write_second_runs(lines: &mut Lines, report: &Report) {
 }
 
 /// Writes what a gate lets pass: known wrong data, and the verdicts that do not count.
-fn write_tolerated(lines: &mut Lines, report: &Report, paths: Option<&Row>) {
+fn write_tolerated(lines: &mut Lines, report: &Report, paths: Option<&PathsRow>) {
     let cells = paths.into_iter().flat_map(|it| &it.cells);
     let wrong = cells.filter(|cell| cell.has_wrong_data());
     lines.line(
@@ -172,7 +172,7 @@ pub(super) fn render(
     outcome: &Outcome,
     layout: Layout,
     is_gate: bool,
-    paths: Option<&Row>,
+    paths: Option<&PathsRow>,
 ) -> String {
     let figures = &report.figures;
     let target = match &report.target.url {

@@ -11,7 +11,7 @@ use lookback_reference::Settings;
 use lookback_reporting::incidents::IncidentLog;
 
 use super::{ExploreArgs, Focus, MODEL};
-use crate::judge::expectations::Expectations;
+use crate::judge::expectations::ExpectedCauses;
 use crate::save;
 use crate::settings;
 
@@ -123,8 +123,8 @@ impl ExploreArgs {
     }
 
     /// Which differences fail the run.
-    pub(in crate::cli) fn gate(&self, expectations: &Expectations) -> settings::Gate {
-        settings::Gate {
+    pub(in crate::cli) fn gate(&self, expectations: &ExpectedCauses) -> settings::FailingCauses {
+        settings::FailingCauses {
             needs_evidence: self.is_compared_with_model_only() && !self.strict,
             has_expectations: self.expectations.is_some(),
             ..expectations.gate(self.tier)
@@ -201,8 +201,8 @@ impl ExploreArgs {
     }
 
     /// Which findings are shrunk and saved as cases, and where.
-    pub(in crate::cli) fn save_options(&self) -> save::Options {
-        save::Options {
+    pub(in crate::cli) fn save_options(&self) -> save::SaveOptions {
+        save::SaveOptions {
             folder: self.regressions.clone().or_else(|| self.traces.clone()),
             spares_corpus: self.corpus.is_none(),
             target: self.target.clone(),
@@ -213,7 +213,7 @@ impl ExploreArgs {
             keeps_going: self.keep_going || self.is_long_run(),
             tries_max: self.shrink_tries,
             duration_max: Some(self.shrinking_time()),
-            ..save::Options::default()
+            ..save::SaveOptions::default()
         }
     }
 

@@ -21,7 +21,7 @@ use super::difference::body;
 use super::lag::{Lockstep, Responses};
 use super::steps::immediate_step;
 use crate::run::patience::Patience;
-use crate::run::side::{Outcome, operation_of};
+use crate::run::side::{CallOutcome, operation_of};
 
 /// The longest that an earlier change was seen to keep another waiting is 82 s (record 20.14).
 const REFUSAL_MAX: Duration = Duration::from_secs(120);
@@ -95,15 +95,15 @@ fn is_allowed(proviso: Proviso, step: &ProgramStep, responses: &Responses) -> bo
         return false;
     };
     let expected = match responses.expected.error() {
-        Some(name) => knowledge::Outcome::Rejected(name),
-        None => knowledge::Outcome::Accepted,
+        Some(name) => knowledge::AnswerKind::Rejected(name),
+        None => knowledge::AnswerKind::Accepted,
     };
-    let found = knowledge::Outcome::Rejected(error);
+    let found = knowledge::AnswerKind::Rejected(error);
     expected != found && knowledge::is_allowed(proviso, &step.operation, expected, found)
 }
 
 fn expect_nearest_state(step: &ProgramStep, responses: &mut Responses, states: States<'_>) {
-    if let Outcome::Answer(answer) = &mut responses.expected
+    if let CallOutcome::Answer(answer) = &mut responses.expected
         && let Some(expected) = &mut answer.json
     {
         let shown = body(&responses.found);
@@ -114,7 +114,7 @@ fn expect_nearest_state(step: &ProgramStep, responses: &mut Responses, states: S
 }
 
 /// Whether a transaction was rejected for more than a failed condition.
-fn is_invalid(outcome: &Outcome) -> bool {
+fn is_invalid(outcome: &CallOutcome) -> bool {
     let response = body(outcome);
     let reasons = response.list("CancellationReasons");
     let has_invalid_action = reasons.iter().any(|it| it.is("Code", "ValidationError"));

@@ -12,7 +12,7 @@ use lookback_traffic::program::{Body, ProgramStep};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::run::side::Outcome;
+use crate::run::side::CallOutcome;
 
 /// The operations that the random programs call.
 pub const OPERATIONS: [&str; 21] = [
@@ -83,7 +83,7 @@ impl CallCounts {
 
 /// Call counts by operation, parameter and error.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Coverage {
+pub struct CallCoverage {
     /// By operation.
     pub operations: BTreeMap<String, CallCounts>,
     /// By operation and parameter, such as `PutItem.Item`.
@@ -92,9 +92,9 @@ pub struct Coverage {
     pub errors: BTreeMap<String, u64>,
 }
 
-impl Coverage {
+impl CallCoverage {
     /// Counts one call. `outcome` is the reference service's response to it.
-    pub fn add(&mut self, step: &ProgramStep, outcome: &Outcome) {
+    pub fn add(&mut self, step: &ProgramStep, outcome: &CallOutcome) {
         let one_call = CallCounts {
             sent: 1,
             accepted: u64::from(outcome.is_ok()),

@@ -1,5 +1,5 @@
 //! Compares the reference service's response with that of the *target*, the service under test, and groups the differences into classes.
-//! Such a class is called a [`Cause`], although it only describes a symptom.
+//! Such a class is called a [`ItemCause`], although it only describes a symptom.
 //!
 //! Differences have the same cause if they agree in the operation, the kind, the place in the body, and the two responses
 //! without their names and values. The kind is `accepted` or `refused` if only the target accepts or rejects the request, and
@@ -18,22 +18,22 @@ use serde_json::Value;
 use super::message::{EquivalentMessages, template};
 use super::normalise::{INDEX_ORDER, Numbers, normalised};
 use super::places::differing_places;
-use crate::run::side::Outcome;
+use crate::run::side::CallOutcome;
 
 const HTTP_OK: u16 = 200;
 /// The status of an ordinary rejection, which summaries leave out.
 const HTTP_BAD_REQUEST: u16 = 400;
 /// Stands for the type of an error that has none.
 const NO_TYPE: &str = "(no type)";
-/// The start of [`Cause::at`] for a difference that was found by reading an updated item back.
+/// The start of [`ItemCause::at`] for a difference that was found by reading an updated item back.
 pub(crate) const READ_BACK_PREFIX: &str = "(stored)";
-/// [`Cause::at`] for numbers that are equal, but written differently.
+/// [`ItemCause::at`] for numbers that are equal, but written differently.
 pub(super) const NUMBER_SPELLING: &str = "(how a number is written)";
 
 /// In what way two responses differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Kind {
+pub enum DifferenceKind {
     /// The target accepts what the reference service rejects.
     Accepted,
     /// The target rejects what the reference service accepts.
@@ -50,21 +50,21 @@ pub enum Kind {
 
 /// A class of differences: the same operation, differing in the same way.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Cause {
+pub struct ItemCause {
     pub operation: String,
     /// The kind of difference.
-    pub kind: Kind,
-    /// The path in the response body at which they differ. Empty unless the kind is [`Kind::Body`].
+    pub kind: DifferenceKind,
+    /// The path in the response body at which they differ. Empty unless the kind is [`DifferenceKind::Body`].
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub at: String,
-    /// The response of the reference service, without quoted names and values. For [`Kind::Body`], the shape of its value at
+    /// The response of the reference service, without quoted names and values. For [`DifferenceKind::Body`], the shape of its value at
     /// `at`, such as "a list" or "nothing".
     pub expected: String,
     /// The response of the target, in the same form as `expected`.
     pub found: String,
 }
 
-impl Cause {
+impl ItemCause {
     pub(crate) fn is_of(&self, operation: Operation) -> bool {
         self.operation == operation.name()
     }
@@ -77,9 +77,9 @@ impl Cause {
     /// The severity of the difference: wrong data, other behaviour, or only wording.
     pub fn tier(&self) -> Tier {
         match self.kind {
-            Kind::Body if self.is_in_items() => Tier::Data,
-            Kind::Body if self.at.ends_with("/Message") => Tier::Wording,
-            Kind::Message => Tier::Wording,
+            DifferenceKind::Body if self.is_in_items() => Tier::Data,
+            DifferenceKind::Body if self.at.ends_with("/Message") => Tier::Wording,
+            DifferenceKind::Message => Tier::Wording,
             _ => Tier::Behaviour,
         }
     }
@@ -106,7 +106,7 @@ impl Cause {
 }
 
 /// The text that identifies a cause in a file of expectations.
-impl std::fmt::Display for Cause {
+impl std::fmt::Display for ItemCause {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let at = if self.at.is_empty() { "" } else { " at " };
         write!(
@@ -124,9 +124,9 @@ pub fn between(
     program: &Program,
     step: &ProgramStep,
     equivalent: &EquivalentMessages,
-    expected: &Outcome,
-    found: &Outcome,
-) -> Vec<Cause> {
+    expected: &CallOutcome,
+    found: &CallOutcome,
+) -> Vec<ItemCause> {
     if are_identical(expected, found) {
         return Vec::new();
     }
@@ -135,8 +135,8 @@ pub fn between(
         return Vec::new();
     }
     let kind = kind_of_difference(equivalent, expected, found);
-    if kind != Kind::Body {
-        return vec![Cause {
+    if kind != DifferenceKind::Body {
+        return vec![ItemCause {
             operation: step.operation.clone(),
             kind,
             at: String::new(),
@@ -152,9 +152,9 @@ pub fn between(
 pub(super) fn between_bodies(
     program: &Program,
     step: &ProgramStep,
-    expected: &Outcome,
-    found: &Outcome,
-) -> Vec<Cause> {
+    expected: &CallOutcome,
+    found: &CallOutcome,
+) -> Vec<ItemCause> {
     let expected = without_error_members(expected, body(expected));
     let found = without_error_members(found, body(found));
     let compare = |numbers: Numbers| {
@@ -164,9 +164,9 @@ pub(super) fn between_bodies(
     };
     let mut causes = compare(Numbers::Canonical);
     if causes.is_empty() && !compare(Numbers::AsWritten).is_empty() {
-        causes.insert(Cause {
+        causes.insert(ItemCause {
             operation: step.operation.clone(),
-            kind: Kind::Body,
+            kind: DifferenceKind::Body,
             at: NUMBER_SPELLING.to_owned(),
             expected: "normalised".to_owned(),
             found: "otherwise".to_owned(),
@@ -176,38 +176,40 @@ pub(super) fn between_bodies(
 }
 
 /// Whether both services have sent the same status and the same bytes.
-fn are_identical(expected: &Outcome, found: &Outcome) -> bool {
-    let (Outcome::Answer(expected), Outcome::Answer(found)) = (expected, found) else {
+fn are_identical(expected: &CallOutcome, found: &CallOutcome) -> bool {
+    let (CallOutcome::Answer(expected), CallOutcome::Answer(found)) = (expected, found) else {
         return false;
     };
     expected.raw.status == found.raw.status && expected.raw.body == found.raw.body
 }
 
-/// The first respect in which two outcomes differ. [`Kind::Body`] means that at most their bodies do.
+/// The first respect in which two outcomes differ. [`DifferenceKind::Body`] means that at most their bodies do.
 fn kind_of_difference(
     equivalent: &EquivalentMessages,
-    expected: &Outcome,
-    found: &Outcome,
-) -> Kind {
-    if matches!(expected, Outcome::Nothing(_)) || matches!(found, Outcome::Nothing(_)) {
-        return Kind::Unanswered;
+    expected: &CallOutcome,
+    found: &CallOutcome,
+) -> DifferenceKind {
+    if matches!(expected, CallOutcome::Nothing(_)) || matches!(found, CallOutcome::Nothing(_)) {
+        return DifferenceKind::Unanswered;
     }
     match (expected.is_ok(), found.is_ok()) {
-        (true, true) => Kind::Body,
-        (true, false) => Kind::Refused,
-        (false, true) => Kind::Accepted,
-        (false, false) if status_and_error(expected) != status_and_error(found) => Kind::Error,
+        (true, true) => DifferenceKind::Body,
+        (true, false) => DifferenceKind::Refused,
+        (false, true) => DifferenceKind::Accepted,
+        (false, false) if status_and_error(expected) != status_and_error(found) => {
+            DifferenceKind::Error
+        }
         (false, false)
             if equivalent.equal(&message_template(expected), &message_template(found)) =>
         {
-            Kind::Body
+            DifferenceKind::Body
         }
-        (false, false) => Kind::Message,
+        (false, false) => DifferenceKind::Message,
     }
 }
 
 /// The body of a response, without the type and the message of its error. Those are compared separately.
-pub(super) fn without_error_members(outcome: &Outcome, mut json: Value) -> Value {
+pub(super) fn without_error_members(outcome: &CallOutcome, mut json: Value) -> Value {
     if !outcome.is_ok()
         && let Some(members) = json.as_object_mut()
     {
@@ -217,26 +219,26 @@ pub(super) fn without_error_members(outcome: &Outcome, mut json: Value) -> Value
 }
 
 /// The JSON of a response; null if it has none.
-pub(crate) fn body(outcome: &Outcome) -> Value {
+pub(crate) fn body(outcome: &CallOutcome) -> Value {
     match outcome {
-        Outcome::Answer(answer) => answer.json.clone().unwrap_or_default(),
-        Outcome::Pages(value) => value.clone(),
-        Outcome::Nothing(_) => Value::Null,
+        CallOutcome::Answer(answer) => answer.json.clone().unwrap_or_default(),
+        CallOutcome::Pages(value) => value.clone(),
+        CallOutcome::Nothing(_) => Value::Null,
     }
 }
 
 /// The HTTP status and the error type. An outcome that is not a single response, such as the merged pages of a Scan, counts as HTTP 200.
-fn status_and_error(outcome: &Outcome) -> (u16, Option<&str>) {
+fn status_and_error(outcome: &CallOutcome) -> (u16, Option<&str>) {
     match outcome {
-        Outcome::Answer(answer) => (answer.raw.status, answer.error()),
+        CallOutcome::Answer(answer) => (answer.raw.status, answer.error()),
         _ => (HTTP_OK, None),
     }
 }
 
 /// The error message without its names and values, so that messages about different data compare equal. Empty if there is none.
-fn message_template(outcome: &Outcome) -> String {
+fn message_template(outcome: &CallOutcome) -> String {
     match outcome {
-        Outcome::Answer(answer) => template(answer.message().unwrap_or_default()),
+        CallOutcome::Answer(answer) => template(answer.message().unwrap_or_default()),
         _ => String::new(),
     }
 }
@@ -252,8 +254,8 @@ pub(crate) struct Rejection {
 
 /// The error of a rejected request. `None` if the request was accepted or got no response, or if the error only says that the service does
 /// not implement the operation.
-pub(super) fn rejection(outcome: &Outcome) -> Option<Rejection> {
-    let Outcome::Answer(answer) = outcome else {
+pub(super) fn rejection(outcome: &CallOutcome) -> Option<Rejection> {
+    let CallOutcome::Answer(answer) = outcome else {
         return None;
     };
     if answer.is_ok() || answer.not_implemented().is_some() {
@@ -269,11 +271,11 @@ pub(super) fn rejection(outcome: &Outcome) -> Option<Rejection> {
     })
 }
 
-/// A summary of an outcome that omits names and values, for [`Cause::expected`] and [`Cause::found`].
-fn summarise_outcome(outcome: &Outcome) -> String {
+/// A summary of an outcome that omits names and values, for [`ItemCause::expected`] and [`ItemCause::found`].
+fn summarise_outcome(outcome: &CallOutcome) -> String {
     match outcome {
-        Outcome::Nothing(why) => template(&why.to_string()),
-        Outcome::Answer(answer) if !answer.is_ok() => {
+        CallOutcome::Nothing(why) => template(&why.to_string()),
+        CallOutcome::Answer(answer) if !answer.is_ok() => {
             let error = answer.error().unwrap_or(NO_TYPE);
             match answer.raw.status {
                 HTTP_BAD_REQUEST => format!("{error}: {}", message_template(outcome)),
@@ -284,19 +286,19 @@ fn summarise_outcome(outcome: &Outcome) -> String {
     }
 }
 
-/// Parses a text of [`summarise_outcome`] back into its outcome, because a [`Cause`] keeps only that text. For example, `accepted` is an
+/// Parses a text of [`summarise_outcome`] back into its outcome, because a [`ItemCause`] keeps only that text. For example, `accepted` is an
 /// acceptance, `HTTP 500 InternalFailure: ...` a server error, and `ValidationException: ...` a rejection with that error type.
-pub(super) fn outcome_of_summary(summary: &str) -> knowledge::Outcome<'_> {
+pub(super) fn outcome_of_summary(summary: &str) -> knowledge::AnswerKind<'_> {
     match summary.split_once(": ") {
-        None => knowledge::Outcome::Accepted,
-        Some((error, _)) if error.starts_with("HTTP 5") => knowledge::Outcome::ServerError,
-        Some((error, _)) => knowledge::Outcome::Rejected(error),
+        None => knowledge::AnswerKind::Accepted,
+        Some((error, _)) if error.starts_with("HTTP 5") => knowledge::AnswerKind::ServerError,
+        Some((error, _)) => knowledge::AnswerKind::Rejected(error),
     }
 }
 
 /// The paths at which two bodies differ, with the JSON type on each side. The paths omit the names of tables and attributes and the
 /// positions of items, so wrong strings in two items both become `/Items/../S`, and count once.
-fn differing_paths(operation: &str, expected: &Value, found: &Value) -> BTreeSet<Cause> {
+fn differing_paths(operation: &str, expected: &Value, found: &Value) -> BTreeSet<ItemCause> {
     let places = differing_places(expected, found);
     places.iter().map(|it| it.cause(operation)).collect()
 }

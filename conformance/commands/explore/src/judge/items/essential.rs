@@ -4,8 +4,8 @@
 
 use lookback_protocol::wire::Operation;
 
-use super::difference::Kind;
-use super::results::Report;
+use super::difference::DifferenceKind;
+use super::results::ItemReport;
 
 /// The operations needed to compare stored items.
 const ESSENTIAL_OPERATIONS: [Operation; 4] = [
@@ -17,7 +17,7 @@ const ESSENTIAL_OPERATIONS: [Operation; 4] = [
 /// With fewer valid calls than this, the failure rate of an operation says too little to call it unusable.
 const VALID_CALLS_MIN: u64 = 10;
 
-impl Report {
+impl ItemReport {
     /// Describes what could not be compared because the target failed, even if those failures are known and expected. An
     /// essential operation is listed if the target does not have it, or failed more than half of its valid calls.
     pub(crate) fn not_compared(&self) -> Vec<String> {
@@ -62,7 +62,10 @@ impl Report {
     fn failed_call_count(&self, operation: Operation) -> u64 {
         let mut count = 0;
         for report in &self.causes {
-            let has_failed = matches!(report.cause.kind, Kind::Refused | Kind::Unanswered);
+            let has_failed = matches!(
+                report.cause.kind,
+                DifferenceKind::Refused | DifferenceKind::Unanswered
+            );
             if has_failed && report.cause.is_of(operation) {
                 count += report.count();
             }

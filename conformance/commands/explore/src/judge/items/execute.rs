@@ -8,23 +8,23 @@
 //!
 //! A program ends at the first difference after which the two services may hold different items, because later differences could be mere
 //! consequences of it. It also ends at the first difference after a write that may have been applied twice. That difference is not
-//! recorded: the attempt is *spoilt*, and [`Pair`](super::Pair) starts another.
+//! recorded: the attempt is *spoilt*, and [`Pair`](super::ServicePair) starts another.
 
 use std::collections::BTreeSet;
 
-use lookback_cases::baseline::{CheckId, Results};
+use lookback_cases::baseline::{CheckId, CheckResults};
 use lookback_client::Unreachable;
 use lookback_client::retry::is_limited_per_minute;
 use lookback_reporting::incidents::{Incident, IncidentKind, IncidentLog};
 use lookback_traffic::program::ProgramStep;
 
-use super::coverage::Coverage;
-use super::difference::{Cause, Kind, READ_BACK_PREFIX, Rejection, between_bodies};
-use super::intervals::{Clocks, Interval, Starts};
+use super::coverage::CallCoverage;
+use super::difference::{DifferenceKind, ItemCause, READ_BACK_PREFIX, Rejection, between_bodies};
+use super::intervals::{Clocks, RequestInterval, Starts};
 use super::lag::{Lockstep, Responses};
-use super::parts::{Exchange, Part, wrong_parts};
+use super::parts::{AnsweredRequest, ResponsePiece, wrong_parts};
 use super::steps::{creation, is_write, read_backs};
-use crate::run::side::Outcome;
+use crate::run::side::CallOutcome;
 
 /// The responses of one step are numbered. This is the number of the step's own call.
 const OWN_CALL: usize = 0;
@@ -41,13 +41,13 @@ const RETRIED_ERROR: &str = "(retried error)";
 
 /// One step whose responses differed.
 #[derive(Clone, Debug)]
-pub struct Difference {
+pub struct DifferingStep {
     /// The index of the step, counting the CreateTable requests first.
     pub step: usize,
     /// The request, with placeholders for table names.
     pub request: String,
     /// The class of differences that it belongs to. Despite its name, a cause describes only the symptom.
-    pub cause: Cause,
+    pub cause: ItemCause,
     /// The response of the reference service.
     pub expected: String,
     /// The response of the target.
@@ -57,8 +57,8 @@ pub struct Difference {
 /// One wrong part of a response, such as a single attribute. When a changed build of the target is compared with its baseline, that is done
 /// part by part, so that a defect of both builds cannot hide a new one in the same response.
 #[derive(Clone, Debug)]
-pub struct WrongPart {
-    pub(crate) difference: Difference,
+pub struct DifferingPart {
+    pub(crate) difference: DifferingStep,
     /// Set if the target has rejected the request.
     pub(crate) rejection: Option<Rejection>,
 }
@@ -69,11 +69,11 @@ pub struct ProgramResult {
     /// How many calls were compared.
     pub steps: u64,
     /// The operations and parameters that were used.
-    pub coverage: Coverage,
+    pub coverage: CallCoverage,
     /// How many calls got different responses.
     pub different: u64,
     /// The differences in those calls. One response may differ in several places.
-    pub differences: Vec<Difference>,
+    pub differences: Vec<DifferingStep>,
     /// Operations that the target does not have.
     pub missing: BTreeSet<String>,
     /// Calls that were not compared, because retries did not get past throttles, server errors or lost connections.
@@ -88,7 +88,7 @@ pub struct ProgramResult {
     pub left_out: Vec<Incident>,
     /// The judged responses, for comparing two builds. Each id is `STEP/READ`: the index of the step, and then 0 for the step's own
     /// call or the number of a read-back after it.
-    pub results: Results<WrongPart>,
+    pub results: CheckResults<DifferingPart>,
     /// The index of the write that may have been applied twice, if a difference has followed it.
     pub(super) spoilt_by: Option<usize>,
 }
@@ -103,10 +103,10 @@ impl ProgramResult {
     }
 
     /// Adds the differences of an earlier attempt that this one has not found again.
-    pub(super) fn add_unrepeated(&mut self, earlier: Vec<Difference>) {
+    pub(super) fn add_unrepeated(&mut self, earlier: Vec<DifferingStep>) {
         for difference in earlier {
             let is_same =
-                |it: &Difference| it.step == difference.step && it.cause == difference.cause;
+                |it: &DifferingStep| it.step == difference.step && it.cause == difference.cause;
             if !self.differences.iter().any(is_same) {
                 self.different += 1;
                 self.differences.push(difference);
@@ -182,7 +182,7 @@ impl Comparison<'_> {
         let program = self.services.program;
         let mut starts = Starts::default();
         for (position, step) in program.steps.iter().enumerate() {
-            if let Some(interval) = Interval::of(step)
+            if let Some(interval) = RequestInterval::of(step)
                 && let Some(now) = self.clocks_at(step).await
             {
                 if starts.has_expired_on_one_side(interval, now) {
@@ -261,8 +261,8 @@ impl Comparison<'_> {
     }
 
     /// An HTTP 500 that a retry gets past fails no run. But a change may have it where its baseline never does.
-    fn note_retried_error(&mut self, current: IndexedStep<'_>, exchange: Exchange<'_>) {
-        if !matches!(exchange.found, Outcome::Answer(answer) if answer.is_server_error()) {
+    fn note_retried_error(&mut self, current: IndexedStep<'_>, exchange: AnsweredRequest<'_>) {
+        if !matches!(exchange.found, CallOutcome::Answer(answer) if answer.is_server_error()) {
             return;
         }
         let mut parts = wrong_parts(self.services.program, &self.causes(exchange), exchange);
@@ -272,13 +272,13 @@ impl Comparison<'_> {
         self.note_for_comparing_builds(current, OWN_CALL, parts);
     }
 
-    fn causes(&self, exchange: Exchange<'_>) -> Vec<Cause> {
+    fn causes(&self, exchange: AnsweredRequest<'_>) -> Vec<ItemCause> {
         self.services
             .causes(exchange.request, exchange.expected, exchange.found)
     }
 
     /// Spoils the attempt if these differences may come from a write that was applied twice. Returns whether it has.
-    fn is_spoilt_by(&mut self, causes: &[Cause]) -> bool {
+    fn is_spoilt_by(&mut self, causes: &[ItemCause]) -> bool {
         if !causes.is_empty() {
             self.result.spoilt_by = self.resent_write;
         }
@@ -314,14 +314,14 @@ impl Comparison<'_> {
 
     /// Counts and compares one call. The program stops if the services may now hold different items, or if the target has
     /// throttled the call or cannot be connected to.
-    fn compare_call(&mut self, current: IndexedStep<'_>, exchange: Exchange<'_>) -> Next {
+    fn compare_call(&mut self, current: IndexedStep<'_>, exchange: AnsweredRequest<'_>) -> Next {
         self.result.steps += 1;
         self.result.coverage.add(current.step, exchange.expected);
         if self.is_throttled(exchange) {
             return Next::Stop;
         }
         match exchange.found {
-            Outcome::Answer(answer) if answer.not_implemented().is_some() => {
+            CallOutcome::Answer(answer) if answer.not_implemented().is_some() => {
                 self.note_missing_operation(current, exchange);
                 let only_reference_has_written =
                     is_write(current.step) && exchange.expected.is_ok();
@@ -332,12 +332,12 @@ impl Comparison<'_> {
                 }
             }
             // Only a call that is limited per minute gets here with a throttle.
-            Outcome::Answer(answer) if answer.is_throttle() => {
+            CallOutcome::Answer(answer) if answer.is_throttle() => {
                 let incident = Incident::new(IncidentKind::NotJudged, LIMITED_PER_MINUTE);
                 self.result.left_out.push(incident);
                 Next::Continue
             }
-            Outcome::Nothing(why @ Unreachable::Refused(_)) => {
+            CallOutcome::Nothing(why @ Unreachable::Refused(_)) => {
                 self.result.lost = Some(why.to_string());
                 Next::Stop
             }
@@ -346,15 +346,19 @@ impl Comparison<'_> {
     }
 
     /// Whether retries have ended with a throttle. The call is then counted as not compared.
-    fn is_throttled(&mut self, exchange: Exchange<'_>) -> bool {
-        let is_throttled = matches!(exchange.found, Outcome::Answer(answer) if answer.is_throttle())
+    fn is_throttled(&mut self, exchange: AnsweredRequest<'_>) -> bool {
+        let is_throttled = matches!(exchange.found, CallOutcome::Answer(answer) if answer.is_throttle())
             && !is_limited_per_minute(&exchange.request.operation);
         self.result.indeterminate += u64::from(is_throttled);
         is_throttled
     }
 
     /// Records each way in which the two responses differ. The program stops if a write may have had different effects.
-    fn compare_responses(&mut self, current: IndexedStep<'_>, exchange: Exchange<'_>) -> Next {
+    fn compare_responses(
+        &mut self,
+        current: IndexedStep<'_>,
+        exchange: AnsweredRequest<'_>,
+    ) -> Next {
         let mut causes = self.causes(exchange);
         if self.is_spoilt_by(&causes) {
             return Next::Stop;
@@ -362,7 +366,7 @@ impl Comparison<'_> {
         let parts = wrong_parts(self.services.program, &causes, exchange);
         self.note_for_comparing_builds(current, OWN_CALL, parts);
         // Add these causes only after `wrong_parts`, which takes the kind of the first cause for that of all.
-        let is_reworded = causes.iter().any(|it| it.kind == Kind::Message);
+        let is_reworded = causes.iter().any(|it| it.kind == DifferenceKind::Message);
         if is_reworded && self.tolerates_wording {
             causes.extend(between_bodies(
                 self.services.program,
@@ -398,8 +402,13 @@ impl Comparison<'_> {
     }
 
     /// Records a difference from the reference service, which is what a run without a baseline is judged by.
-    fn note_difference(&mut self, current: IndexedStep<'_>, cause: Cause, exchange: Exchange<'_>) {
-        self.result.differences.push(Difference {
+    fn note_difference(
+        &mut self,
+        current: IndexedStep<'_>,
+        cause: ItemCause,
+        exchange: AnsweredRequest<'_>,
+    ) {
+        self.result.differences.push(DifferingStep {
             step: current.index,
             request: current.step.text(),
             cause,
@@ -410,12 +419,12 @@ impl Comparison<'_> {
 
     /// Records that the target lacks an operation. That does not count as a difference from the reference service. It is still recorded as
     /// a wrong response for the comparison of two builds, where it is a regression if the baseline has the operation.
-    fn note_missing_operation(&mut self, current: IndexedStep<'_>, exchange: Exchange<'_>) {
+    fn note_missing_operation(&mut self, current: IndexedStep<'_>, exchange: AnsweredRequest<'_>) {
         let operation = &current.step.operation;
         self.result.missing.insert(operation.clone());
-        let cause = Cause {
+        let cause = ItemCause {
             operation: operation.clone(),
-            kind: Kind::Refused,
+            kind: DifferenceKind::Refused,
             at: String::new(),
             expected: "a response".to_owned(),
             found: "no such operation".to_owned(),
@@ -430,7 +439,7 @@ impl Comparison<'_> {
         &mut self,
         current: IndexedStep<'_>,
         read_number: usize,
-        parts: Vec<Part>,
+        parts: Vec<ResponsePiece>,
     ) {
         let IndexedStep { index, step } = current;
         let is_read_back = read_number != OWN_CALL;
@@ -444,14 +453,14 @@ impl Comparison<'_> {
                 part.cause
             };
             let tier = cause.tier();
-            let difference = Difference {
+            let difference = DifferingStep {
                 step: index,
                 request: step.text(),
                 cause,
                 expected: part.expected,
                 found: part.found,
             };
-            let wrong_part = WrongPart {
+            let wrong_part = DifferingPart {
                 difference,
                 rejection: part.rejection,
             };
@@ -461,8 +470,8 @@ impl Comparison<'_> {
 }
 
 /// Attributes a difference that was found by reading an item back to the step that wrote the item.
-fn as_read_back(step: &ProgramStep, cause: Cause) -> Cause {
-    Cause {
+fn as_read_back(step: &ProgramStep, cause: ItemCause) -> ItemCause {
+    ItemCause {
         operation: step.operation.clone(),
         at: format!("{READ_BACK_PREFIX}{}", cause.at),
         ..cause
@@ -470,16 +479,16 @@ fn as_read_back(step: &ProgramStep, cause: Cause) -> Cause {
 }
 
 /// Whether this difference in the responses to a write means that the two services may now hold different items.
-fn may_have_written_differently(cause: &Cause) -> bool {
+fn may_have_written_differently(cause: &ItemCause) -> bool {
     match cause.kind {
         // Both have rejected the write.
-        Kind::Message | Kind::Error => false,
-        Kind::Accepted | Kind::Refused | Kind::Unanswered => true,
-        Kind::Body => is_in_stored_items(cause),
+        DifferenceKind::Message | DifferenceKind::Error => false,
+        DifferenceKind::Accepted | DifferenceKind::Refused | DifferenceKind::Unanswered => true,
+        DifferenceKind::Body => is_in_stored_items(cause),
     }
 }
 
 /// Whether the difference is in a member of the body that shows what a service has stored, or has left unprocessed.
-fn is_in_stored_items(cause: &Cause) -> bool {
+fn is_in_stored_items(cause: &ItemCause) -> bool {
     ["Item", "Items", "Attributes", "UnprocessedItems"].contains(&cause.outermost_member())
 }

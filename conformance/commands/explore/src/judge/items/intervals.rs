@@ -15,14 +15,14 @@ const TIME_TO_LIVE_S: u32 = 3_600;
 
 /// An interval that starts with one request. The response to a later request depends on whether it has expired.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Interval<'a> {
+pub(crate) enum RequestInterval<'a> {
     /// The pause between two changes of a time to live.
     TimeToLive,
     /// The life of this client token; `None` stands for a token that is no string.
     Token(Option<&'a str>),
 }
 
-impl<'a> Interval<'a> {
+impl<'a> RequestInterval<'a> {
     /// The interval that a step starts or depends on.
     pub fn of(step: &'a ProgramStep) -> Option<Self> {
         if operation_of(step) == Some(Operation::UpdateTimeToLive) {
@@ -52,15 +52,15 @@ pub(super) struct Clocks {
 
 /// The requests of a program that may have started an interval.
 #[derive(Default)]
-pub(super) struct Starts<'a>(Vec<(Interval<'a>, Clocks)>);
+pub(super) struct Starts<'a>(Vec<(RequestInterval<'a>, Clocks)>);
 
 impl<'a> Starts<'a> {
-    pub fn add(&mut self, interval: Interval<'a>, now: Clocks) {
+    pub fn add(&mut self, interval: RequestInterval<'a>, now: Clocks) {
         self.0.push((interval, now));
     }
 
     /// Whether the interval of an earlier request has expired on only one of the services.
-    pub fn has_expired_on_one_side(&self, interval: Interval<'a>, now: Clocks) -> bool {
+    pub fn has_expired_on_one_side(&self, interval: RequestInterval<'a>, now: Clocks) -> bool {
         let mut starts = self.0.iter().filter(|(started, _)| *started == interval);
         starts.any(|(_, start)| {
             let on_reference = now.reference_s - start.reference_s >= interval.length_s();
@@ -80,13 +80,15 @@ mod tests {
             reference_s,
             target_s,
         };
-        let token = Interval::Token(Some("a"));
+        let token = RequestInterval::Token(Some("a"));
         let mut starts = Starts::default();
         starts.add(token, at(0.0, 1_000.0));
         assert!(starts.has_expired_on_one_side(token, at(5.0, 1_700.0)));
         assert!(starts.has_expired_on_one_side(token, at(601.0, 1_599.0)));
         assert!(!starts.has_expired_on_one_side(token, at(5.0, 1_500.0)));
         assert!(!starts.has_expired_on_one_side(token, at(601.0, 1_700.0)));
-        assert!(!starts.has_expired_on_one_side(Interval::Token(Some("b")), at(5.0, 1_700.0)));
+        assert!(
+            !starts.has_expired_on_one_side(RequestInterval::Token(Some("b")), at(5.0, 1_700.0))
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! The known differences between a target and the model, classified by evidence: `corpus/exploration/NAME.json`.
 //!
-//! A [`Cause`] is a class of differences that a run has found. Each entry in the file's list `causes` is a [`Classification`], which
+//! A [`ItemCause`] is a class of differences that a run has found. Each entry in the file's list `causes` is a [`Classification`], which
 //! matches causes by patterns. The first entry that matches counts, and it has these fields:
 //!
 //! - `about`: a sentence on what differs.
@@ -16,8 +16,8 @@ use lookback_cases::corpus::{CorpusError, Source};
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 
-use super::difference::{Cause, Kind};
-use crate::settings::Gate;
+use super::difference::{DifferenceKind, ItemCause};
+use crate::settings::FailingCauses;
 
 /// The newest supported version of the format of these files.
 const FILE_VERSION: u32 = 1;
@@ -29,7 +29,7 @@ pub(crate) const WITHOUT_EVIDENCE: usize = 1_000_000;
 /// The kind of evidence that shows who is right where a target and the model differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Class {
+pub enum EvidenceClass {
     /// A recorded response of AWS shows that the model is right.
     RecordSaysModel,
     /// The documentation says that the model is right.
@@ -38,7 +38,7 @@ pub enum Class {
     Undecided,
 }
 
-impl Class {
+impl EvidenceClass {
     /// The class as text for reports.
     pub fn words(self) -> &'static str {
         match self {
@@ -89,7 +89,7 @@ pub struct Classification {
     /// What differs, in a sentence.
     pub about: String,
     /// The kind of evidence.
-    pub class: Class,
+    pub class: EvidenceClass,
     /// The ids of the clauses, records or documents that support it. Empty if undecided.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cite: Vec<String>,
@@ -98,7 +98,7 @@ pub struct Classification {
     pub operation: Option<String>,
     /// The kinds of difference to match. Empty matches all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub kinds: Vec<Kind>,
+    pub kinds: Vec<DifferenceKind>,
     /// Regular expression for the path in the body.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<String>,
@@ -175,13 +175,13 @@ impl KnownCauses {
 pub struct Matchers {
     patterns: Vec<Matcher>,
     /// Decides which of the other differences fail a run.
-    gate: Gate,
+    gate: FailingCauses,
 }
 
 /// The compiled patterns of one [`Classification`]. An absent pattern matches anything.
 #[derive(Debug)]
 struct Matcher {
-    kinds: Vec<Kind>,
+    kinds: Vec<DifferenceKind>,
     operation: Option<Regex>,
     at: Option<Regex>,
     model: Option<Regex>,
@@ -190,7 +190,7 @@ struct Matcher {
 }
 
 impl Matcher {
-    fn matches(&self, cause: &Cause, request: &str) -> bool {
+    fn matches(&self, cause: &ItemCause, request: &str) -> bool {
         let allows = |pattern: &Option<Regex>, text| match pattern {
             Some(regex) => regex.is_match(text),
             None => true,
@@ -205,7 +205,7 @@ impl Matcher {
 }
 
 impl Matchers {
-    pub(crate) fn gate(&self) -> &Gate {
+    pub(crate) fn gate(&self) -> &FailingCauses {
         &self.gate
     }
 
@@ -236,14 +236,14 @@ impl Matchers {
         }
         Ok(Self {
             patterns: matchers,
-            gate: Gate::default(),
+            gate: FailingCauses::default(),
         })
     }
 
     /// Also treats as known the differences that `gate` does not count as failures. [`Self::find`] gives them the index
     /// after the last pattern.
     #[must_use]
-    pub fn with_gate(self, gate: Gate) -> Self {
+    pub fn with_gate(self, gate: FailingCauses) -> Self {
         Self { gate, ..self }
     }
 
@@ -255,7 +255,7 @@ impl Matchers {
     /// - `None`, which means that the difference fails the run.
     ///
     /// Stored reports have these numbers, which is why the result is no enum.
-    pub fn find(&self, cause: &Cause, request: &str) -> Option<usize> {
+    pub fn find(&self, cause: &ItemCause, request: &str) -> Option<usize> {
         let Self { patterns, gate } = self;
         if let Some(index) = patterns.iter().position(|it| it.matches(cause, request)) {
             return Some(index);

@@ -11,19 +11,19 @@ use lookback_client::wait::grace::Awaited;
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Program, ProgramStep};
 
-use super::difference::{Cause, Kind, between, body};
+use super::difference::{DifferenceKind, ItemCause, between, body};
 use super::message::EquivalentMessages;
-use super::parts::Exchange;
+use super::parts::AnsweredRequest;
 use crate::run::patience::Patience;
-use crate::run::side::{Outcome, Side, operation_of};
+use crate::run::side::{CallOutcome, Side, operation_of};
 
 /// How long a description may be stale. The cases that test the lag of tags have the same limit.
 const DESCRIPTION_LAG_MAX: Duration = Duration::from_secs(60);
 
 /// What the reference service and the target have responded to one step.
 pub(super) struct Responses {
-    pub expected: Outcome,
-    pub found: Outcome,
+    pub expected: CallOutcome,
+    pub found: CallOutcome,
 }
 
 /// The two services of a running program.
@@ -40,10 +40,10 @@ impl<'a> Lockstep<'a> {
     pub fn exchange(
         self,
         request: &'a ProgramStep,
-        expected: &'a Outcome,
-        found: &'a Outcome,
-    ) -> Exchange<'a> {
-        Exchange {
+        expected: &'a CallOutcome,
+        found: &'a CallOutcome,
+    ) -> AnsweredRequest<'a> {
+        AnsweredRequest {
             request,
             reference: self.reference,
             expected,
@@ -82,14 +82,19 @@ impl<'a> Lockstep<'a> {
         let (mut expected, mut found) =
             futures::join!(self.reference.call(step), self.target.call(step));
         // What several pages have consumed cannot be compared with one page.
-        if matches!(expected, Outcome::Pages(_)) || matches!(found, Outcome::Pages(_)) {
+        if matches!(expected, CallOutcome::Pages(_)) || matches!(found, CallOutcome::Pages(_)) {
             expected = expected.without_capacity();
             found = found.without_capacity();
         }
         Responses { expected, found }
     }
 
-    pub fn causes(self, step: &ProgramStep, expected: &Outcome, found: &Outcome) -> Vec<Cause> {
+    pub fn causes(
+        self,
+        step: &ProgramStep,
+        expected: &CallOutcome,
+        found: &CallOutcome,
+    ) -> Vec<ItemCause> {
         between(self.program, step, self.equivalent, expected, found)
     }
 
@@ -134,9 +139,9 @@ impl<'a> Lockstep<'a> {
 
     /// Whether one of two different descriptions is what the model gives before one of the program's changes.
     async fn is_earlier_description(self, step: &ProgramStep, responses: &Responses) -> bool {
-        let agree = |one: &Outcome, other: &Outcome| {
+        let agree = |one: &CallOutcome, other: &CallOutcome| {
             let causes = self.causes(step, one, other);
-            causes.iter().all(|it| it.kind == Kind::Message)
+            causes.iter().all(|it| it.kind == DifferenceKind::Message)
         };
         let Responses { expected, found } = responses;
         if agree(expected, found) {
@@ -145,13 +150,13 @@ impl<'a> Lockstep<'a> {
         let read = self.reference.request(&step.operation, step.text());
         let identities = &self.reference.service().describe().identities;
         let answers = responses_over_time(identities, &self.reference.changes(), &read).await;
-        let mut states = answers.into_iter().map(Outcome::from);
+        let mut states = answers.into_iter().map(CallOutcome::from);
         states.any(|it| agree(&it, found))
     }
 }
 
 /// Whether a member has another value, as it has if the read has passed over other items than it should.
-fn is_count_of_other_items(cause: &Cause) -> bool {
+fn is_count_of_other_items(cause: &ItemCause) -> bool {
     match cause.outermost_member() {
         "ScannedCount" | "ConsumedCapacity" => cause.expected == cause.found,
         "LastEvaluatedKey" => true,

@@ -12,17 +12,17 @@ use std::collections::BTreeMap;
 use lookback_cases::baseline::is_selective;
 use lookback_cases::finding::Tier;
 use lookback_cases::json::Json;
-use lookback_gate::baseline::table::{Damage, Row};
+use lookback_gate::baseline::table::{BaselineRow, Damage};
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Program, ProgramStep};
 use serde_json::Value;
 
 use super::difference::{
-    Cause, Kind, NUMBER_SPELLING, Rejection, body, rejection, without_error_members,
+    DifferenceKind, ItemCause, NUMBER_SPELLING, Rejection, body, rejection, without_error_members,
 };
 use super::normalise::{Numbers, normalised};
 use super::places::{ANY, DifferingPlace};
-use crate::run::side::{Outcome, Side, operation_of};
+use crate::run::side::{CallOutcome, Side, operation_of};
 
 /// The members that identify an element in the lists of a response, such as the indexes or tags of a table.
 const IDENTIFYING_MEMBERS: [&str; 4] = ["IndexName", "AttributeName", "TableName", "Key"];
@@ -39,20 +39,20 @@ const ORDER: &str = "(order)";
 
 /// One request, with what each service has answered: `reference` has answered `expected`, and `target`, the service under test, `found`.
 #[derive(Clone, Copy)]
-pub(super) struct Exchange<'a> {
+pub(super) struct AnsweredRequest<'a> {
     pub request: &'a ProgramStep,
     pub reference: &'a Side,
-    pub expected: &'a Outcome,
+    pub expected: &'a CallOutcome,
     pub target: &'a Side,
-    pub found: &'a Outcome,
+    pub found: &'a CallOutcome,
 }
 
 /// One wrong part.
-pub(crate) struct Part {
+pub(crate) struct ResponsePiece {
     /// Its address within the response.
     pub address: Vec<String>,
     /// The class of differences under which reports group it. Unlike the address, it does not name a particular item.
-    pub cause: Cause,
+    pub cause: ItemCause,
     pub expected: String,
     pub found: String,
     /// The error with which the target has rejected the request. Only set for a part that shows the whole response.
@@ -61,23 +61,23 @@ pub(crate) struct Part {
     damage: Damage,
 }
 
-impl Part {
-    /// Classifies the part for the comparison of two builds. A table of rules decides which build is worse, and has one [`Row`] for each
+impl ResponsePiece {
+    /// Classifies the part for the comparison of two builds. A table of rules decides which build is worse, and has one [`BaselineRow`] for each
     /// class. `is_read_back` is set if the response is not that of `step` itself, but of a read of what `step` has written.
-    pub fn row(&self, step: &ProgramStep, is_read_back: bool) -> Row {
+    pub fn row(&self, step: &ProgramStep, is_read_back: bool) -> BaselineRow {
         let member = self.address.first().map_or("", String::as_str);
         if DERIVED_MEMBERS.contains(&member) {
-            return Row::Derived;
+            return BaselineRow::Derived;
         }
         if self.cause.tier() != Tier::Data {
-            return Row::Field;
+            return BaselineRow::Field;
         }
         // The request has a parameter such as `FilterExpression` or `Limit`. An item that is absent from its response may then be wrongly
         // selected instead of lost, so the result is judged as a set.
         if !is_read_back && is_selective(&step.text()) {
-            return Row::ResultSet;
+            return BaselineRow::ResultSet;
         }
-        Row::Item {
+        BaselineRow::Item {
             depth: item_depth(member, step),
             damage: self.damage,
         }
@@ -98,15 +98,15 @@ fn item_depth(member: &str, step: &ProgramStep) -> usize {
 /// The wrong parts of a response that differs from the reference's by these `causes`.
 pub(super) fn wrong_parts(
     program: &Program,
-    causes: &[Cause],
-    exchange: Exchange<'_>,
-) -> Vec<Part> {
+    causes: &[ItemCause],
+    exchange: AnsweredRequest<'_>,
+) -> Vec<ResponsePiece> {
     let Some(first) = causes.first() else {
         return Vec::new();
     };
     // Only `Kind::Body` can have several causes, so the first has the kind of all.
     let root = root_address(first.kind, exchange.found);
-    if first.kind != Kind::Body {
+    if first.kind != DifferenceKind::Body {
         return vec![exchange.whole_response(root, first.clone())];
     }
 
@@ -132,7 +132,7 @@ pub(super) fn wrong_parts(
     // Otherwise it would look like a regression in the build that fixes those.
     let has_misspelt_number = parts.is_empty() || found != found_as_written;
     if has_misspelt_number {
-        let cause = Cause {
+        let cause = ItemCause {
             at: NUMBER_SPELLING.to_owned(),
             ..first.clone()
         };
@@ -144,14 +144,18 @@ pub(super) fn wrong_parts(
 }
 
 /// The address at or below which all wrong parts of a difference of this kind lie.
-fn root_address(kind: Kind, found: &Outcome) -> Vec<String> {
+fn root_address(kind: DifferenceKind, found: &CallOutcome) -> Vec<String> {
     match kind {
         // The target has wrongly accepted or rejected the request, or one side has not responded. The whole response is wrong.
-        Kind::Accepted | Kind::Refused | Kind::Unanswered => Vec::new(),
-        Kind::Body if found.is_ok() => Vec::new(),
-        Kind::Error => vec!["error".to_owned()],
+        DifferenceKind::Accepted | DifferenceKind::Refused | DifferenceKind::Unanswered => {
+            Vec::new()
+        }
+        DifferenceKind::Body if found.is_ok() => Vec::new(),
+        DifferenceKind::Error => vec!["error".to_owned()],
         // The rest of a rejection's body is compared only if the message is right, so it counts as a part of the message.
-        Kind::Message | Kind::Body => vec!["error".to_owned(), "message".to_owned()],
+        DifferenceKind::Message | DifferenceKind::Body => {
+            vec!["error".to_owned(), "message".to_owned()]
+        }
     }
 }
 
@@ -160,7 +164,7 @@ fn comparable_body(
     program: &Program,
     request: &ProgramStep,
     side: &Side,
-    outcome: &Outcome,
+    outcome: &CallOutcome,
     numbers: Numbers,
 ) -> Value {
     let json = normalised(program, request, body(outcome), numbers);
@@ -180,10 +184,10 @@ fn identifying_members(program: &Program) -> Vec<&str> {
     members
 }
 
-impl Exchange<'_> {
+impl AnsweredRequest<'_> {
     /// A part that shows both responses in full.
-    fn whole_response(&self, address: Vec<String>, cause: Cause) -> Part {
-        Part {
+    fn whole_response(&self, address: Vec<String>, cause: ItemCause) -> ResponsePiece {
+        ResponsePiece {
             address,
             cause,
             expected: self.reference.unnamed(&self.expected.shown()),
@@ -203,7 +207,7 @@ struct PartsWalk<'a> {
     address: Vec<String>,
     /// The same place with [`ANY`] (`*`) for each element of a list, such as `Items/*/colour/S`. The cause of a part is made from this.
     path: Vec<String>,
-    parts: Vec<Part>,
+    parts: Vec<ResponsePiece>,
 }
 
 /// An element of a list, with an id that is the same on both sides.
@@ -316,7 +320,7 @@ impl PartsWalk<'_> {
             expected,
             found,
         };
-        self.parts.push(Part {
+        self.parts.push(ResponsePiece {
             address: self.address.clone(),
             cause: place.cause(self.operation),
             expected: format!("/{}: {}", self.address.join("/"), shown(expected)),

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::difference::{Cause, Kind};
+use super::difference::{DifferenceKind, ItemCause};
 use super::normalise::INDEX_ORDER;
 
 /// The segment of a path that stands for any element of a list, or for any table name.
@@ -40,10 +40,10 @@ pub(crate) struct DifferingPlace<'v> {
 
 impl DifferingPlace<'_> {
     /// The class of this difference in the responses to `operation`.
-    pub(super) fn cause(&self, operation: &str) -> Cause {
-        Cause {
+    pub(super) fn cause(&self, operation: &str) -> ItemCause {
+        ItemCause {
             operation: operation.to_owned(),
-            kind: Kind::Body,
+            kind: DifferenceKind::Body,
             at: generic_path(&self.path),
             expected: describe_shape(self.expected),
             found: describe_shape(self.found),

@@ -1,4 +1,4 @@
-//! The results of many item programs: [`CampaignResult`] collects them during the search, and [`Report`] is their form in JSON.
+//! The results of many item programs: [`CampaignResult`] collects them during the search, and [`ItemReport`] is their form in JSON.
 //!
 //! An *item program* is a random series of item operations. It runs on the service under test (the *target*) and on a reference service,
 //! and each pair of responses is compared. Differences of one operation that look alike are grouped into one [cause](Cause).
@@ -12,10 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::Pair;
-use super::coverage::Coverage;
-use super::difference::Cause;
-use super::execute::{Difference, ProgramResult};
+use super::ServicePair;
+use super::coverage::CallCoverage;
+use super::difference::ItemCause;
+use super::execute::{DifferingStep, ProgramResult};
 use super::known::{Matchers, WITHOUT_EVIDENCE};
 
 /// The version of the JSON report.
@@ -25,14 +25,14 @@ pub const VERSION: u32 = 2;
 #[derive(Clone, Debug)]
 pub struct Occurrences {
     /// The first difference.
-    pub first: Difference,
+    pub first: DifferingStep,
     /// Every request with such a difference, with the number of its program, in order.
-    pub examples: Vec<Example>,
+    pub examples: Vec<DifferingExample>,
 }
 
 /// A request to which the two services responded differently.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Example {
+pub struct DifferingExample {
     /// The number of the program.
     pub program: u64,
     /// The request, with placeholders for table names.
@@ -49,10 +49,10 @@ pub struct CampaignResult {
     /// Calls whose responses differed.
     pub different: u64,
     /// The operations and parameters that were used.
-    pub coverage: Coverage,
+    pub coverage: CallCoverage,
     /// The differences, grouped by their classification and their cause. The classification is an index as in [`CauseReport::judged`],
     /// and `None` for new differences.
-    pub causes: BTreeMap<(Option<usize>, Cause), Occurrences>,
+    pub causes: BTreeMap<(Option<usize>, ItemCause), Occurrences>,
     /// Operations that the target does not have.
     pub missing: BTreeSet<String>,
     /// Calls that were throttled or got HTTP 502, 503 or 504. They are not compared.
@@ -66,12 +66,12 @@ pub struct CampaignResult {
     /// Set if the run ended early, and without a verdict, because a wait timed out. It says what the run was waiting for.
     pub timed_out: Option<String>,
     /// The causes whose first difference did not come again in a second run.
-    pub flaky: BTreeSet<Cause>,
+    pub flaky: BTreeSet<ItemCause>,
 }
 
 impl CampaignResult {
     /// Adds the result of the program with this number.
-    pub(crate) fn add(&mut self, pair: &Pair, number: u64, program_result: ProgramResult) {
+    pub(crate) fn add(&mut self, pair: &ServicePair, number: u64, program_result: ProgramResult) {
         self.programs += 1;
         self.steps += program_result.steps;
         self.coverage.merge(program_result.coverage);
@@ -87,7 +87,7 @@ impl CampaignResult {
         }
         for difference in program_result.differences {
             let key = (pair.known(&difference), difference.cause.clone());
-            let example = Example {
+            let example = DifferingExample {
                 program: number,
                 request: difference.request.clone(),
             };
@@ -100,7 +100,7 @@ impl CampaignResult {
     }
 
     /// The classes of differences that match no known classification, and so are new.
-    pub fn unjudged(&self) -> impl Iterator<Item = (&Cause, &Occurrences)> {
+    pub fn unjudged(&self) -> impl Iterator<Item = (&ItemCause, &Occurrences)> {
         self.causes
             .iter()
             .filter_map(|(key, occurrences)| match key {
@@ -112,7 +112,7 @@ impl CampaignResult {
 
 /// The results of running random item operations on two services.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Report {
+pub struct ItemReport {
     /// The version of this report.
     pub version: u32,
     /// The name of the service under test.
@@ -141,7 +141,7 @@ pub struct Report {
     /// The classes of those differences: the most severe first, then the most frequent.
     pub causes: Vec<CauseReport>,
     /// The operations and parameters that were used.
-    pub coverage: Coverage,
+    pub coverage: CallCoverage,
     /// What the run has left untested or undecided: parameters that were never used, or a wait that timed out.
     /// Any such gap prevents a pass.
     pub gaps: Vec<String>,
@@ -157,7 +157,7 @@ pub struct Report {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CauseReport {
     /// The class of differences.
-    pub cause: Cause,
+    pub cause: ItemCause,
     /// Why the difference does not fail the run; `None` if it is new, and so does. The number is one of these:
     ///
     /// - the index of the matching entry in the target's file of known differences;
@@ -169,7 +169,7 @@ pub struct CauseReport {
     /// The target's response to that request.
     pub found: String,
     /// Every request with this cause, in program order.
-    pub examples: Vec<Example>,
+    pub examples: Vec<DifferingExample>,
     /// Whether the first request got the right response in a second run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_flaky: bool,
@@ -177,7 +177,7 @@ pub struct CauseReport {
 
 /// The description of a run.
 #[derive(Clone, Copy, Debug)]
-pub struct RunInfo<'a> {
+pub struct ItemRunInfo<'a> {
     /// The name of the service under test.
     pub target: &'a str,
     /// The name of the reference service.
@@ -190,9 +190,9 @@ pub struct RunInfo<'a> {
     pub command: &'a str,
 }
 
-impl Report {
+impl ItemReport {
     /// Builds the report from the results of all programs of a run.
-    pub fn new(info: RunInfo<'_>, result: CampaignResult) -> Self {
+    pub fn new(info: ItemRunInfo<'_>, result: CampaignResult) -> Self {
         // A run that timed out has covered little, so report the timeout instead of every gap in coverage.
         let gaps = match result.timed_out {
             Some(why) => vec![why],
@@ -234,7 +234,7 @@ impl Report {
     /// Classifies every example again, by the known differences in `matchers`. A classification may depend on the request, so the examples
     /// of one cause may end up in several [`CauseReport`]s.
     pub fn judge(&mut self, matchers: &Matchers) {
-        let mut by_key: BTreeMap<(Option<usize>, Cause), CauseReport> = BTreeMap::new();
+        let mut by_key: BTreeMap<(Option<usize>, ItemCause), CauseReport> = BTreeMap::new();
         for old in &self.causes {
             for (position, example) in old.examples.iter().enumerate() {
                 let classification = matchers.find(&old.cause, &example.request);

@@ -1,21 +1,23 @@
 //! Looks up what is known about a difference between the service's and the model's responses to a request of an item program.
 //!
-//! The answer is a [`Ruling`], usually from a row of `corpus/api/fields.txt`. It is either a *rule* that the service breaks, or a *doubt*
+//! The answer is a [`RowRuling`], usually from a row of `corpus/api/fields.txt`. It is either a *rule* that the service breaks, or a *doubt*
 //! that allows its outcome. A rule is the id of a *clause* (a stated rule of DynamoDB) or of a *record* (a recorded response of AWS). The
 //! [`Weight`] of the ruling says whether the difference fails the run. One without a ruling does.
 //!
-//! This file translates a [`Cause`], the class of a difference, into the terms of [`lookback_cases::knowledge`]. Reports store a cause as
+//! This file translates a [`ItemCause`], the class of a difference, into the terms of [`lookback_cases::knowledge`]. Reports store a cause as
 //! text, so the code has to inspect that text. For two bodies that differ, `at` is the place, such as `/Item/../S`, where `..` stands for
 //! the names of attributes. `expected` and `found` are the *shapes* of the model's and the service's values there, such as `a list`, `{}`
 //! or `nothing`.
 
 use lookback_cases::finding::Tier;
 use lookback_cases::json::{Json as _, anywhere};
-use lookback_cases::knowledge::{self, Call, Deviation, Outcome, Ruling, Weight};
+use lookback_cases::knowledge::{
+    self, AnswerKind, DifferingRequest, MemberDeviation, RowRuling, Weight,
+};
 use lookback_traffic::program::{FIRST_TABLE, SECOND_TABLE};
 use serde_json::Value;
 
-use super::difference::{Cause, Kind, NUMBER_SPELLING, outcome_of_summary};
+use super::difference::{DifferenceKind, ItemCause, NUMBER_SPELLING, outcome_of_summary};
 use super::normalise::INDEX_ORDER;
 use super::places::OMITTED_SEGMENTS;
 use crate::run::pages::NO_LAST_PAGE;
@@ -35,10 +37,10 @@ const PLACEHOLDERS: [(&str, &str); 4] = [
     ("${u.arn}", "arn:second"),
 ];
 
-impl Cause {
+impl ItemCause {
     /// How much a difference of this class counts against the service, given its `request`.
     pub(crate) fn weight(&self, request: &str) -> Weight {
-        self.ruling(request).map_or(Weight::Firm, Ruling::weight)
+        self.ruling(request).map_or(Weight::Firm, RowRuling::weight)
     }
 
     /// Why the difference is not [firm](Weight::Firm).
@@ -56,23 +58,27 @@ impl Cause {
         knowledge::rule_of_items(&self.operation, &request.parse().unwrap_or_default(), rule)
     }
 
-    fn ruling(&self, request: &str) -> Option<Ruling> {
+    fn ruling(&self, request: &str) -> Option<RowRuling> {
         match self.kind {
-            Kind::Unanswered => None,
-            Kind::Message => self.ruling_of_message(),
-            Kind::Body => self.ruling_of_body(),
-            Kind::Accepted | Kind::Refused | Kind::Error => self.ruling_of_outcomes(request),
+            DifferenceKind::Unanswered => None,
+            DifferenceKind::Message => self.ruling_of_message(),
+            DifferenceKind::Body => self.ruling_of_body(),
+            DifferenceKind::Accepted | DifferenceKind::Refused | DifferenceKind::Error => {
+                self.ruling_of_outcomes(request)
+            }
         }
     }
 
-    fn ruling_of_message(&self) -> Option<Ruling> {
+    fn ruling_of_message(&self) -> Option<RowRuling> {
         match outcome_of_summary(&self.expected) {
-            Outcome::Rejected(error) => Some(knowledge::ruling_of_message(&self.operation, error)),
+            AnswerKind::Rejected(error) => {
+                Some(knowledge::ruling_of_message(&self.operation, error))
+            }
             _ => None,
         }
     }
 
-    fn ruling_of_outcomes(&self, request: &str) -> Option<Ruling> {
+    fn ruling_of_outcomes(&self, request: &str) -> Option<RowRuling> {
         // The outcomes are those of a later read of the item, and not those of `request`, which is the write.
         if self.is_of_stored_item() {
             return None;
@@ -81,7 +87,7 @@ impl Cause {
         for (placeholder, name) in PLACEHOLDERS {
             named = named.replace(placeholder, name);
         }
-        let call = Call {
+        let call = DifferingRequest {
             operation: &self.operation,
             request: &named.parse().unwrap_or_default(),
             has_missing_table: request.parse().is_ok_and(|it| names_missing_table(&it)),
@@ -91,7 +97,7 @@ impl Cause {
         knowledge::ruling_of_outcomes(call, expected, outcome_of_summary(&self.found))
     }
 
-    fn ruling_of_body(&self) -> Option<Ruling> {
+    fn ruling_of_body(&self) -> Option<RowRuling> {
         // This precedes the test for a stored item, because the spelling of a number has the same ruling there.
         if self.at.ends_with(NUMBER_SPELLING) {
             return knowledge::ruling_of_spelling();
@@ -104,12 +110,12 @@ impl Cause {
         if is_whole_body {
             return self
                 .are_both_bodies_empty()
-                .then_some(Ruling::Rule(EMPTY_BODY));
+                .then_some(RowRuling::Rule(EMPTY_BODY));
         }
         let (pointer, mut deviation) = self.differing_member();
         let is_number_or_absent = ["a number", "nothing", "null"].contains(&self.found.as_str());
         if !is_number_or_absent && knowledge::is_number(&self.operation, &pointer) {
-            deviation = Deviation::Type;
+            deviation = MemberDeviation::Type;
         }
         Some(knowledge::ruling_of_member(
             &self.operation,
@@ -119,12 +125,12 @@ impl Cause {
     }
 
     /// The pointer to the member of DynamoDB's response that `at` lies in, and how that member differs.
-    fn differing_member(&self) -> (String, Deviation) {
+    fn differing_member(&self) -> (String, MemberDeviation) {
         // Lookback itself adds two members to a response: one for the order of the items of an index, and one for a read whose pages
         // never end. Each gets the ruling of the real member that it is about.
         match self.outermost_member() {
-            INDEX_ORDER => ("/Items".to_owned(), Deviation::Value),
-            NO_LAST_PAGE => ("/LastEvaluatedKey".to_owned(), Deviation::Value),
+            INDEX_ORDER => ("/Items".to_owned(), MemberDeviation::Value),
+            NO_LAST_PAGE => ("/LastEvaluatedKey".to_owned(), MemberDeviation::Value),
             _ => self.differing_real_member(),
         }
     }
@@ -138,14 +144,14 @@ impl Cause {
     /// | `/CancellationReasons/../S` | `/CancellationReasons/Item` |
     /// | `/Attributes/../S` | `/Attributes` |
     /// | `/ScannedCount` | `/ScannedCount` |
-    fn differing_real_member(&self) -> (String, Deviation) {
+    fn differing_real_member(&self) -> (String, MemberDeviation) {
         let item_of_reason = format!("{REASONS}/Item");
         match self.at.split_once(OMITTED_SEGMENTS) {
             Some((REASONS, name)) if MEMBERS_OF_REASON.contains(&name) => {
                 (format!("{REASONS}/{name}"), self.deviation())
             }
-            Some((REASONS, _attribute_type)) => (item_of_reason, Deviation::Value),
-            Some((member, _attribute_type)) => (member.to_owned(), Deviation::Value),
+            Some((REASONS, _attribute_type)) => (item_of_reason, MemberDeviation::Value),
+            Some((member, _attribute_type)) => (member.to_owned(), MemberDeviation::Value),
             // The place is cut off at the list of reasons, but the value that differs is an object. Within a reason, that is its item.
             None if self.at == REASONS && self.has_shape("an object") => {
                 (item_of_reason, self.deviation())
@@ -164,17 +170,17 @@ impl Cause {
         self.has_shape("null") && self.has_shape("{}")
     }
 
-    fn deviation(&self) -> Deviation {
+    fn deviation(&self) -> MemberDeviation {
         let is_absent = |shape: &str| ["nothing", "null"].contains(&shape);
         let is_empty = |shape: &str| is_absent(shape) || ["{}", "[]", "false"].contains(&shape);
         if is_absent(&self.expected) {
             let is_empty = is_empty(&self.found);
-            Deviation::Extra { is_empty }
+            MemberDeviation::Extra { is_empty }
         } else if is_absent(&self.found) {
             let is_empty = is_empty(&self.expected);
-            Deviation::Missing { is_empty }
+            MemberDeviation::Missing { is_empty }
         } else {
-            Deviation::Value
+            MemberDeviation::Value
         }
     }
 }
@@ -205,12 +211,12 @@ mod tests {
 
     fn ruled(
         operation: &str,
-        kind: Kind,
+        kind: DifferenceKind,
         at: &str,
         sides: [&str; 2],
         request: &str,
     ) -> &'static str {
-        let cause = Cause {
+        let cause = ItemCause {
             operation: operation.to_owned(),
             kind,
             at: at.to_owned(),
@@ -297,7 +303,7 @@ mod tests {
             ),
         ] {
             assert_eq!(
-                ruled(operation, Kind::Body, at, sides, "{}"),
+                ruled(operation, DifferenceKind::Body, at, sides, "{}"),
                 expected,
                 "{operation} {at}"
             );
@@ -311,25 +317,45 @@ mod tests {
         let with_size = r#"{"TableName":"${t}","FilterExpression":"size(a) > size(b)"}"#;
         let not_found = "ResourceNotFoundException: no";
         for (kind, sides, request, expected) in [
-            (Kind::Refused, [ACCEPTED, INVALID], scan, "ITEM-021"),
-            (Kind::Refused, [ACCEPTED, INVALID], with_size, NO_RULE),
-            (Kind::Accepted, [INVALID, ACCEPTED], scan, "API-023"),
-            (Kind::Error, [INVALID, not_found], scan, "API-023"),
-            (Kind::Error, [INVALID, not_found], of_missing_table, DOUBT),
             (
-                Kind::Error,
+                DifferenceKind::Refused,
+                [ACCEPTED, INVALID],
+                scan,
+                "ITEM-021",
+            ),
+            (
+                DifferenceKind::Refused,
+                [ACCEPTED, INVALID],
+                with_size,
+                NO_RULE,
+            ),
+            (
+                DifferenceKind::Accepted,
+                [INVALID, ACCEPTED],
+                scan,
+                "API-023",
+            ),
+            (DifferenceKind::Error, [INVALID, not_found], scan, "API-023"),
+            (
+                DifferenceKind::Error,
+                [INVALID, not_found],
+                of_missing_table,
+                DOUBT,
+            ),
+            (
+                DifferenceKind::Error,
                 [INVALID, "HTTP 500 InternalFailure: "],
                 "{",
                 "WIRE-008",
             ),
             (
-                Kind::Error,
+                DifferenceKind::Error,
                 [INVALID, "HTTP 422 ValidationException: no"],
                 scan,
                 "API-023",
             ),
             (
-                Kind::Message,
+                DifferenceKind::Message,
                 [INVALID, "ValidationException: other"],
                 scan,
                 DOUBT,

@@ -1,14 +1,14 @@
-//! Says in plain words what a [`Cause`] means, and how it ranks among the failures of a report. The reports of `explore` call these
+//! Says in plain words what a [`ItemCause`] means, and how it ranks among the failures of a report. The reports of `explore` call these
 //! methods for their headings and stories.
 //!
 //! A cause is a class of differences between the responses of the target (`found`) and of the reference service (`expected`) to the
 //! calls of an item program. For a difference in the body, `at` is its path, such as `/Table/ItemCount`.
 
 use lookback_cases::finding::Tier;
-use lookback_cases::knowledge::Outcome;
+use lookback_cases::knowledge::AnswerKind;
 use lookback_reporting::story::{Event, Severity, plain};
 
-use super::difference::{Cause, Kind, NUMBER_SPELLING, outcome_of_summary};
+use super::difference::{DifferenceKind, ItemCause, NUMBER_SPELLING, outcome_of_summary};
 use super::normalise::INDEX_ORDER;
 use super::places::{ANY, OMITTED_SEGMENTS};
 
@@ -17,7 +17,7 @@ const ABSENT: &str = "nothing";
 /// The time of every event in a story, because item programs record no times.
 const NO_TIME_S: f64 = 0.0;
 
-impl Cause {
+impl ItemCause {
     /// What reports call the cause, such as "Query returns wrong items".
     pub(crate) fn heading(&self) -> String {
         format!("{} {}", self.operation, self.symptom())
@@ -26,15 +26,17 @@ impl Cause {
     /// What is wrong, in words that follow the name of the operation.
     pub(crate) fn symptom(&self) -> String {
         let symptom = match self.kind {
-            Kind::Accepted if self.is_of_condition() => "ignores a condition that is false",
-            Kind::Accepted => "accepts an invalid request",
-            Kind::Refused if self.is_of_condition() => "fails a condition that is true",
-            Kind::Refused => "rejects a valid request",
-            Kind::Error => "returns a wrong error",
-            Kind::Message => "returns another error message",
-            Kind::Unanswered => "gets no response",
-            Kind::Body if self.is_of_stored_item() => "stores a wrong item",
-            Kind::Body => return self.symptom_in_body(),
+            DifferenceKind::Accepted if self.is_of_condition() => {
+                "ignores a condition that is false"
+            }
+            DifferenceKind::Accepted => "accepts an invalid request",
+            DifferenceKind::Refused if self.is_of_condition() => "fails a condition that is true",
+            DifferenceKind::Refused => "rejects a valid request",
+            DifferenceKind::Error => "returns a wrong error",
+            DifferenceKind::Message => "returns another error message",
+            DifferenceKind::Unanswered => "gets no response",
+            DifferenceKind::Body if self.is_of_stored_item() => "stores a wrong item",
+            DifferenceKind::Body => return self.symptom_in_body(),
         };
         symptom.to_owned()
     }
@@ -42,7 +44,9 @@ impl Cause {
     /// If both services reject a request with errors of different types: a symptom that names both.
     pub(crate) fn swapped_errors(&self) -> Option<String> {
         match [&self.expected, &self.found].map(|it| outcome_of_summary(it)) {
-            [Outcome::Rejected(expected), Outcome::Rejected(found)] if self.kind == Kind::Error => {
+            [AnswerKind::Rejected(expected), AnswerKind::Rejected(found)]
+                if self.kind == DifferenceKind::Error =>
+            {
                 Some(format!("returns {found} instead of {expected}"))
             }
             _ => None,
@@ -126,12 +130,16 @@ impl Cause {
     pub(crate) fn severity(&self) -> Severity {
         match self.kind {
             // A wrongly evaluated condition makes or skips a write, so it is as severe as wrong items.
-            Kind::Accepted | Kind::Refused if self.is_of_condition() => Severity::WrongItems,
-            Kind::Body if self.tier() == Tier::Data => Severity::WrongItems,
-            Kind::Unanswered => Severity::Crash,
-            Kind::Refused => Severity::Rejection,
-            Kind::Accepted => Severity::Acceptance,
-            Kind::Body | Kind::Error | Kind::Message => Severity::Field,
+            DifferenceKind::Accepted | DifferenceKind::Refused if self.is_of_condition() => {
+                Severity::WrongItems
+            }
+            DifferenceKind::Body if self.tier() == Tier::Data => Severity::WrongItems,
+            DifferenceKind::Unanswered => Severity::Crash,
+            DifferenceKind::Refused => Severity::Rejection,
+            DifferenceKind::Accepted => Severity::Acceptance,
+            DifferenceKind::Body | DifferenceKind::Error | DifferenceKind::Message => {
+                Severity::Field
+            }
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Determines whether a run has judged each *path* (a way to recover items, such as a backup or an export), and if not, why.
 //!
 //! The reason comes from the *probes*, the short programs that test whether the service offers a feature. The recovery search notes how
-//! each ended in [`ProbeEndings`], and finally calls [`Summary::set_path_coverage`].
+//! each ended in [`ProbeEndings`], and finally calls [`RecoverySummary::set_path_coverage`].
 //!
 //! For example, if the service does not implement point-in-time recovery, exports need not be judged either, because they depend on it.
 //! Such a reason is an *excuse*, and the run can still pass. If the probe of exports merely timed out, that path is *missing*, and the run
@@ -17,9 +17,9 @@ use lookback_gate::causes::not_offered;
 use lookback_gate::evidence::{Coverage, EXPECTATIONS};
 use lookback_machine::Feature;
 
-use super::Summary;
+use super::RecoverySummary;
 use crate::run::recovery::{Execution, explanation};
-use crate::settings::Gate;
+use crate::settings::FailingCauses;
 
 /// The verdict and its reason for each probe that did not pass.
 #[derive(Default)]
@@ -107,7 +107,7 @@ impl ProbeEndings {
     }
 }
 
-impl Summary {
+impl RecoverySummary {
     /// Sets the final coverage of each path. `narrowed_by` is the command-line option, if any, that may have excluded paths.
     pub(crate) fn set_path_coverage(&mut self, endings: &ProbeEndings, narrowed_by: Option<&str>) {
         for path in RecoveryPath::ALL {
@@ -129,7 +129,7 @@ impl Summary {
 
     /// Changes a missing path to one that is left out, if the file of `--expectations` lists it as not offered. It then no longer keeps the
     /// run from passing.
-    pub(crate) fn accept_known_gaps(&mut self, gate: &Gate) {
+    pub(crate) fn accept_known_gaps(&mut self, gate: &FailingCauses) {
         for (path, coverage) in &mut self.coverage {
             let cause = not_offered(Feature::of_path(*path).name());
             if coverage.is_missing() && gate.expects(&cause) {

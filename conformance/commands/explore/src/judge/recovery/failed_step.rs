@@ -1,4 +1,4 @@
-//! Converts one failed step of a recovery program to a [`Finding`], for `findings.rs`: its severity, what is blamed, and the *clause*
+//! Converts one failed step of a recovery program to a [`FailureGroup`], for `findings.rs`: its severity, what is blamed, and the *clause*
 //! (the rule of DynamoDB) that it violates.
 //!
 //! The cause of a finding starts with its *subject*, which is what is to blame, and not always what the step tested. Suppose that a step
@@ -6,8 +6,8 @@
 //! "backup: missing items". If the live table had already lost it, the cause is "live table: missing items".
 //!
 //! The *runner*, which ran the program as a case, has already decided that blame. A *path* is a way to recover items, such as a backup or
-//! an export. Three types describe what went wrong: a [`finding::Finding`] is the runner's record of one difference, a [`Failure`] wraps
-//! that for the shrinker, and the [`Finding`] that is built here is what `explore` reports.
+//! an export. Three types describe what went wrong: a [`finding::Finding`] is the runner's record of one difference, a [`TrackedFailure`] wraps
+//! that for the shrinker, and the [`FailureGroup`] that is built here is what `explore` reports.
 
 use std::sync::Arc;
 
@@ -16,9 +16,9 @@ use lookback_cases::knowledge::rule_of_files;
 use lookback_cases::stored::outline::StepDifference;
 use lookback_cases::words;
 use lookback_machine::Origin;
-use lookback_reproduce::Failure;
+use lookback_reproduce::TrackedFailure;
 
-use super::Finding;
+use super::FailureGroup;
 use crate::run::recovery::Execution;
 
 /// The subject of steps that write or read a table directly, and not through a recovery.
@@ -144,7 +144,7 @@ impl<'a> FailedStep<'a> {
 
     /// The one of the program's `failures` that `self.difference` was made from. The difference has no link to it, so this looks among
     /// those with the same step and blame for one that is described by the same text. If none is, it takes the first of them.
-    fn shown_failure<'f>(&self, failures: &'f [Failure]) -> Option<&'f Failure> {
+    fn shown_failure<'f>(&self, failures: &'f [TrackedFailure]) -> Option<&'f TrackedFailure> {
         let difference = &self.difference;
         let mut first = None;
         for failure in failures {
@@ -170,7 +170,7 @@ impl<'a> FailedStep<'a> {
     }
 
     /// Builds the finding for this step. `failures` are those of the whole program.
-    pub fn finding(&self, failures: &[Failure]) -> Finding {
+    pub fn finding(&self, failures: &[TrackedFailure]) -> FailureGroup {
         let difference = &self.difference;
         let program = &self.execution.program;
         let tier = self.tier();
@@ -186,7 +186,7 @@ impl<'a> FailedStep<'a> {
             Some(insight) => format!("{insight}; {}", difference.detail),
             None => difference.detail.clone(),
         };
-        Finding {
+        FailureGroup {
             title: explained.map(words::cause),
             whole: Some(program.clone()),
             clause: clause.to_owned(),
@@ -196,7 +196,7 @@ impl<'a> FailedStep<'a> {
             path: self.blamed_path(),
             has_wrong_items: difference.is_about_items,
             symptom: Some(difference.cause.clone()),
-            ..Finding::new(tier, cause, detail)
+            ..FailureGroup::new(tier, cause, detail)
         }
     }
 }

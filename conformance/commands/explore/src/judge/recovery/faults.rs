@@ -1,6 +1,6 @@
 //! Attributes findings to the *fault* (an injected failure, such as a lost response or a kill) of their recovery program.
 //!
-//! A [`Finding`] is one way in which the program has failed, and its *cause* is the text by which reports group such failures. A failed
+//! A [`FailureGroup`] is one way in which the program has failed, and its *cause* is the text by which reports group such failures. A failed
 //! program with faults is run again without them. If a finding does not occur in that second run, it needs the fault, and its cause says
 //! so: "backup: missing items" becomes "after a kill: backup: missing items".
 
@@ -12,7 +12,7 @@ use lookback_cases::run::CaseResult;
 use lookback_cases::stored::outline::by_step;
 use lookback_cases::words;
 
-use super::Finding;
+use super::FailureGroup;
 use super::failed_step::{LIVE_TABLE, LIVE_TABLE_CLAUSE};
 use super::summary::NeededFault;
 use crate::run::recovery::Execution;
@@ -20,7 +20,7 @@ use crate::run::recovery::Execution;
 impl Execution {
     /// If a finding needs the fault of the program, names that fault in its cause and its title. This may also change what the finding
     /// blames, and the clause that it cites. Any other finding stays as it is.
-    pub(super) fn name_fault(&self, finding: &mut Finding) {
+    pub(super) fn name_fault(&self, finding: &mut FailureGroup) {
         let Some(fault) = self.fault_needed_by(finding) else {
             return;
         };
@@ -38,7 +38,7 @@ impl Execution {
     }
 
     /// The program's fault, if a run without it has been made, and has not shown the finding.
-    fn fault_needed_by(&self, finding: &Finding) -> Option<Fault> {
+    fn fault_needed_by(&self, finding: &FailureGroup) -> Option<Fault> {
         // All faults of one program are of the same kind.
         let fault = self.case.faults().next()?;
         let without_faults = self.without_faults.as_ref()?;
@@ -49,7 +49,7 @@ impl Execution {
     ///
     /// That table may have begun as a restored copy. The runner then repeats the writes in a new table, and blames the restore if they
     /// succeed there. For a finding that needs a fault, that is no evidence, because the writes to the new table met no fault.
-    fn blame_live_table(&self, finding: &mut Finding) {
+    fn blame_live_table(&self, finding: &mut FailureGroup) {
         let origin = finding.step.and_then(|it| self.program.origin(it));
         let is_step_of_live_table = origin.is_some_and(|it| it.subject == LIVE_TABLE);
         if !is_step_of_live_table {
@@ -73,7 +73,7 @@ impl Execution {
     }
 
     /// Whether the last fault before a finding was injected during a call, and not while the service was idle.
-    fn follows_fault_in_call(&self, finding: &Finding) -> bool {
+    fn follows_fault_in_call(&self, finding: &FailureGroup) -> bool {
         let earlier_steps = self.case.steps.iter().take(finding.step.unwrap_or(0));
         let last_with_fault = earlier_steps.rev().find(|it| it.fault().is_some());
         last_with_fault.is_some_and(|it| it.call().is_some())
@@ -97,7 +97,7 @@ impl Execution {
 }
 
 /// Puts "after a kill: " or the like before the cause and the title, and notes the cause as it was.
-fn prefix_with_fault(finding: &mut Finding, fault: Fault) {
+fn prefix_with_fault(finding: &mut FailureGroup, fault: Fault) {
     let after_fault = |text: &str| format!("after a {}: {text}", fault.noun());
     finding.fault = Some(NeededFault {
         fault,
@@ -108,7 +108,7 @@ fn prefix_with_fault(finding: &mut Finding, fault: Fault) {
 }
 
 /// Whether another run of the same steps shows the finding too.
-fn also_occurs_in(run: &CaseResult, finding: &Finding) -> bool {
+fn also_occurs_in(run: &CaseResult, finding: &FailureGroup) -> bool {
     // Only a finding about a wrong field of a response has a topic, which identifies the field. The same field counts in any step.
     if let Some(topic) = finding.topic() {
         let mut wrong_fields = run
@@ -133,7 +133,7 @@ fn also_occurs_in(run: &CaseResult, finding: &Finding) -> bool {
 
 /// A [`Harm`](lookback_cases::finding::Harm) is a known kind of damage that faults do, such as an outage or a lost table. If the finding
 /// is one, its cause, clause, tier and detail become those of the harm, regardless of the step that saw it. Returns whether it is one.
-fn rename_after_harm(finding: &mut Finding) -> bool {
+fn rename_after_harm(finding: &mut FailureGroup) -> bool {
     let Some(observed) = finding.observed().cloned() else {
         return false;
     };

@@ -6,16 +6,16 @@
 //! to report each topic once.
 //!
 //! Two types are named `Finding` here. A [`finding::Finding`] is one difference that the runner has observed in one step. A plain
-//! [`Finding`] is a class of such differences, as the report of the whole run lists it.
+//! [`FailureGroup`] is a class of such differences, as the report of the whole run lists it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use lookback_cases::finding::{self, Findings, Tier};
 use lookback_cases::words;
-use lookback_reproduce::Failure;
+use lookback_reproduce::TrackedFailure;
 
-use super::{Finding, Summary};
+use super::{FailureGroup, RecoverySummary};
 use crate::run::recovery::Execution;
 
 /// A program reads the items of a restored copy within this many steps after it describes the job that made the copy.
@@ -23,7 +23,7 @@ const STEPS_UNTIL_READ: usize = 3;
 
 impl Execution {
     /// One finding for each wrong field, at the first response that shows it. `others` are the program's other findings.
-    pub(super) fn wrong_fields(&self, others: &[Finding]) -> Vec<Finding> {
+    pub(super) fn wrong_fields(&self, others: &[FailureGroup]) -> Vec<FailureGroup> {
         // A *loss* is a finding of missing or wrong items, and `first_loss` is the index of the first step that has one.
         let losses = others.iter().filter(|it| it.tier == Tier::Data);
         let first_loss = losses.filter_map(|it| it.step).min();
@@ -48,31 +48,31 @@ impl Execution {
     }
 
     /// Converts the runner's observation of a wrong field to a finding of the run.
-    fn finding_of_field(&self, wrong: &finding::Finding) -> Option<Finding> {
+    fn finding_of_field(&self, wrong: &finding::Finding) -> Option<FailureGroup> {
         let assertion = wrong.assertion.as_ref()?;
         // `all_of` returns at most one failure for one observation, and none if no test could show it.
-        let failure = Failure::all_of(&Findings(vec![wrong.clone()])).pop()?;
+        let failure = TrackedFailure::all_of(&Findings(vec![wrong.clone()])).pop()?;
         // The report has the clause in its heading, so the detail leaves it out.
         let mut uncited = wrong.clone();
         let clause = uncited.clause.take().unwrap_or_default();
         let detail = words::difference(&uncited);
-        Some(Finding {
+        Some(FailureGroup {
             whole: Some(self.program.clone()),
             clause,
             failure: Some(Arc::new(failure)),
             step: Some(assertion.step),
-            ..Finding::new(wrong.tier()?, assertion.title.clone(), detail)
+            ..FailureGroup::new(wrong.tier()?, assertion.title.clone(), detail)
         })
     }
 }
 
 /// Whether one of `findings` is about the same place in the response to the same operation.
-fn is_reported_among(findings: &[Finding], wrong: &finding::Finding) -> bool {
-    let mut observations = findings.iter().filter_map(Finding::observed);
+fn is_reported_among(findings: &[FailureGroup], wrong: &finding::Finding) -> bool {
+    let mut observations = findings.iter().filter_map(FailureGroup::observed);
     observations.any(|it| it.operation() == wrong.operation() && it.has_place_of(wrong))
 }
 
-impl Finding {
+impl FailureGroup {
     /// What identifies the wrong field, if the finding is about one.
     pub(super) fn topic(&self) -> Option<&str> {
         let assertion = self.observed()?.assertion.as_ref()?;
@@ -89,7 +89,7 @@ impl Finding {
     }
 }
 
-impl Summary {
+impl RecoverySummary {
     /// Whether any new finding ends the search. A wrong field does not, because stopping for it could hide a loss of data.
     pub(crate) fn ends_search(&self) -> bool {
         self.new_findings().any(|it| !it.is_of_field())

@@ -13,13 +13,13 @@ use lookback_cases::run::Verdict;
 use lookback_cases::stored::outline::StepDifference;
 use lookback_cases::verdict::reason::Reason;
 use lookback_engine::{Explanation, Ruling};
-use lookback_reproduce::Failure;
+use lookback_reproduce::TrackedFailure;
 
-use super::Finding;
+use super::FailureGroup;
 use super::differences::of_literal_items;
 use super::failed_step::FailedStep;
 use crate::run::recovery::Execution;
-use crate::settings::Gate;
+use crate::settings::FailingCauses;
 
 /// How many of the service's last output lines are shown with an outage.
 const OUTPUT_LINES: usize = 3;
@@ -28,7 +28,7 @@ impl Execution {
     /// The findings from the program's steps and from its response fields. `gate` holds the settings that say what counts.
     ///
     /// If a finding occurs only with the program's injected fault, such as a restart, `name_fault` adds that fault to its cause.
-    pub fn findings(&self, gate: &Gate) -> Vec<Finding> {
+    pub fn findings(&self, gate: &FailingCauses) -> Vec<FailureGroup> {
         let mut findings = self.findings_of_steps(gate);
         for mut finding in self.wrong_fields(&findings) {
             self.name_fault(&mut finding);
@@ -44,13 +44,13 @@ impl Execution {
     }
 
     /// Whether the finding's case was rerun and checked on the model, and the [`Ruling`] was that it is no failure.
-    fn is_dismissed(&self, finding: &Finding) -> bool {
+    fn is_dismissed(&self, finding: &FailureGroup) -> bool {
         let explanation = self.explanations.get(&finding.cause);
         explanation.is_some_and(|it| it.ruling() != Ruling::Stands)
     }
 
     /// Adds the service's last output to an outage, and says when a finding that did not come again alone happens.
-    fn complete_detail(&self, finding: &mut Finding) {
+    fn complete_detail(&self, finding: &mut FailureGroup) {
         if let Some(output) = output_before_outage(finding) {
             finding.detail += &format!("; its last output: {output}");
         }
@@ -69,12 +69,12 @@ impl Execution {
     }
 
     /// A finding for each difference in a step, except those that may be mere consequences of an earlier one.
-    fn findings_of_steps(&self, gate: &Gate) -> Vec<Finding> {
+    fn findings_of_steps(&self, gate: &FailingCauses) -> Vec<FailureGroup> {
         let Some(observed) = &self.run.failure else {
             return Vec::new();
         };
-        let failures = Failure::all_of(observed);
-        let mut findings: Vec<Finding> = Vec::new();
+        let failures = TrackedFailure::all_of(observed);
+        let mut findings: Vec<FailureGroup> = Vec::new();
         let mut first_loss: Option<FailedStep<'_>> = None;
         for difference in of_literal_items(observed, &self.program) {
             let follows_loss = first_loss
@@ -141,13 +141,17 @@ fn shows_own_defect(difference: &StepDifference) -> bool {
 
 /// Whether to leave out wrong items that merely follow from a write that the service has wrongly accepted or rejected. No shrunk case
 /// could show them without that wrong response. They are left out only if one of the `earlier` findings already fails the run.
-fn repeats_wrong_response(difference: &StepDifference, earlier: &[Finding], gate: &Gate) -> bool {
+fn repeats_wrong_response(
+    difference: &StepDifference,
+    earlier: &[FailureGroup],
+    gate: &FailingCauses,
+) -> bool {
     difference.blamed == Blamed::MisansweredWrite
         && earlier.iter().any(|it| gate.lets_hide(it.tier, &it.cause))
 }
 
 /// The last lines that the service has printed, if the finding is an outage.
-fn output_before_outage(finding: &Finding) -> Option<String> {
+fn output_before_outage(finding: &FailureGroup) -> Option<String> {
     let failure = finding.observed()?;
     if !failure.harm().is_some_and(Harm::is_outage) {
         return None;

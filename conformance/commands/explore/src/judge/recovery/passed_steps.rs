@@ -6,9 +6,9 @@
 
 use lookback_engine::Explanation;
 
-use super::Finding;
+use super::FailureGroup;
 use crate::run::recovery::Execution;
-use crate::settings::Gate;
+use crate::settings::FailingCauses;
 
 /// The record of a program has one of these marks for each step, up to the last that has passed.
 const PASSED: char = '.';
@@ -31,7 +31,7 @@ impl Execution {
     }
 
     /// Renames each finding whose listed cause has spread, unless reruns have shown that it comes and goes.
-    pub(super) fn name_spread_causes(&self, findings: &mut [Finding], gate: &Gate) {
+    pub(super) fn name_spread_causes(&self, findings: &mut [FailureGroup], gate: &FailingCauses) {
         if findings.is_empty() || gate.passed_steps.is_empty() {
             return;
         }

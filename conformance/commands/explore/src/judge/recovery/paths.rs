@@ -1,7 +1,7 @@
 //! Counts right and wrong recoveries for each *path*: a way to recover items, such as a backup, a point-in-time restore or an export.
 //! Reads of the *live table*, the one that clients write to, are counted beside them.
 //!
-//! `search::record` gets the outcomes of each program from [`Execution::recovery_outcomes`], and adds them up with [`Summary::count`].
+//! `search::record` gets the outcomes of each program from [`Execution::recovery_outcomes`], and adds them up with [`RecoverySummary::count`].
 //! The report prints the result as its table of paths.
 
 use std::collections::BTreeMap;
@@ -13,9 +13,9 @@ use lookback_machine::{Feature, Origin};
 use serde::{Deserialize, Serialize};
 
 use super::failed_step::LIVE_TABLE;
-use super::{Finding, Summary};
+use super::{FailureGroup, RecoverySummary};
 use crate::run::recovery::Execution;
-use crate::settings::Gate;
+use crate::settings::FailingCauses;
 
 /// The recoveries of one path that were judged, or the reads of live tables.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,7 +46,7 @@ enum Returned {
 
 impl Execution {
     /// The outcome of each recovery and each read of a live table.
-    pub(crate) fn recovery_outcomes(&self, gate: &Gate) -> Vec<JudgedRecovery<'_>> {
+    pub(crate) fn recovery_outcomes(&self, gate: &FailingCauses) -> Vec<JudgedRecovery<'_>> {
         // A loss is a finding of wrong or unrecoverable data.
         let mut losses = self.findings(gate);
         losses.retain(|it| it.tier == Tier::Data);
@@ -56,7 +56,7 @@ impl Execution {
 
         let mut judged = Vec::new();
         for (step, (origin, action)) in self.program.origins().zip(&self.case.steps).enumerate() {
-            let own_losses: Vec<&Finding> =
+            let own_losses: Vec<&FailureGroup> =
                 losses.iter().filter(|it| it.step == Some(step)).collect();
             let mut add = |path, returned| {
                 judged.push(JudgedRecovery {
@@ -100,7 +100,7 @@ fn compared_path(case: &Program, finding: &finding::Finding) -> Option<RecoveryP
 
 /// What each path that is blamed in `losses` returned. The key `None` is the live table. If a path has several losses, the first
 /// decides.
-fn outcomes_of_blamed_paths(losses: &[&Finding]) -> BTreeMap<Option<RecoveryPath>, Returned> {
+fn outcomes_of_blamed_paths(losses: &[&FailureGroup]) -> BTreeMap<Option<RecoveryPath>, Returned> {
     let mut outcomes = BTreeMap::new();
     for loss in losses {
         if loss.path.is_some() || loss.is_of_live_table {
@@ -116,7 +116,7 @@ fn outcomes_of_blamed_paths(losses: &[&Finding]) -> BTreeMap<Option<RecoveryPath
 }
 
 /// Whether a step with these `losses` shows that its path, or its live table, has returned the right items.
-fn shows_right_items(origin: &Origin, action: &Action, losses: &[&Finding]) -> bool {
+fn shows_right_items(origin: &Origin, action: &Action, losses: &[&FailureGroup]) -> bool {
     // Do not count a second read of the same items as another recovery. Nor count a read that may legally be empty: it proves
     // nothing.
     if origin.first_read.is_some() || origin.may_be_empty {
@@ -153,7 +153,7 @@ fn needed_features(path: RecoveryPath) -> &'static [Feature] {
     }
 }
 
-impl Summary {
+impl RecoverySummary {
     /// Adds one outcome to the counts of its path. A right recovery also counts as `verified`.
     pub(crate) fn count(&mut self, judged: &JudgedRecovery<'_>) {
         let counts = self
@@ -240,7 +240,7 @@ mod tests {
 
     #[test]
     fn a_saved_case_that_loses_an_item_counts_against_a_path_whose_probe_was_right() {
-        let mut summary = Summary::default();
+        let mut summary = RecoverySummary::default();
         let probe = PathCounts {
             right: 1,
             ..PathCounts::default()

@@ -1,7 +1,7 @@
-//! The results of the recovery programs and of the saved regression cases. `search` fills in the [`Summary`], and `report` and `save`
+//! The results of the recovery programs and of the saved regression cases. `search` fills in the [`RecoverySummary`], and `report` and `save`
 //! read it. It is also the member `recovery` of the JSON report.
 //!
-//! Failures with the same *cause*, such as "backup: missing items", are merged into one [`Finding`], which keeps the simplest example.
+//! Failures with the same *cause*, such as "backup: missing items", are merged into one [`FailureGroup`], which keeps the simplest example.
 //! Many counts are by *path*: a way to recover items, such as a backup, a point-in-time restore or an export.
 //!
 //! The case runner has a type of the same name, [`finding::Finding`], which describes one difference in one run. A finding here holds
@@ -20,14 +20,14 @@ use lookback_cases::story;
 use lookback_cases::verdict::trail::NotCompared;
 use lookback_gate::evidence::Coverage;
 use lookback_reporting::story::Severity;
-use lookback_reproduce::Failure;
+use lookback_reproduce::TrackedFailure;
 use lookback_reproduce::replay::{ReplayOutcome, Replayed};
 use serde::{Deserialize, Serialize};
 
 use super::PathCounts;
 use crate::draw::Drawn;
-use crate::judge::items::results::Report;
-use crate::settings::{Gate, Support};
+use crate::judge::items::results::ItemReport;
+use crate::settings::{FailingCauses, Support};
 
 /// The maximum number of words of a cause that go into its file name.
 const FILE_NAME_WORDS_MAX: usize = 10;
@@ -39,7 +39,7 @@ const FIELD_WORD_BYTES_MAX: usize = 40;
 /// A class of failures that differ from the expected behaviour in the same way.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Finding {
+pub struct FailureGroup {
     /// Its severity: wrong data, other behaviour, or only wording.
     pub tier: Tier,
     /// What differs, without names, times or values.
@@ -72,7 +72,7 @@ pub struct Finding {
     pub(crate) is_of_live_table: bool,
     /// The failure that a case made from the program must reproduce.
     #[serde(skip)]
-    pub(crate) failure: Option<Arc<Failure>>,
+    pub(crate) failure: Option<Arc<TrackedFailure>>,
     /// A description of the defect behind the wrong items, if known. It is separate from `cause`, because it depends on the data.
     #[serde(skip)]
     pub(crate) title: Option<String>,
@@ -123,7 +123,7 @@ pub(crate) struct NeededFault {
 
 /// The position of a finding in the report. The fields are compared from the top, and `false` comes first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Rank {
+struct GroupRank {
     /// A user who has asked for faults looks for the findings that need one.
     occurs_without_fault: bool,
     tier: Tier,
@@ -132,7 +132,7 @@ struct Rank {
     most_frequent_first: Reverse<u64>,
 }
 
-impl Finding {
+impl FailureGroup {
     /// A file name, without its extension, that is made of the first words of the cause.
     pub fn file_name(&self) -> String {
         // Long words are left out of the name, but the cause of a wrong field consists of little more than the long names of an
@@ -197,16 +197,16 @@ impl Finding {
     }
 
     /// Whether it has a cause that is severe enough and not expected.
-    fn is_unexpected(&self, gate: &Gate) -> bool {
+    fn is_unexpected(&self, gate: &FailingCauses) -> bool {
         self.causes().any(|it| gate.fails(self.tier, it))
     }
 
-    pub(crate) fn fails(&self, gate: &Gate) -> bool {
+    pub(crate) fn fails(&self, gate: &FailingCauses) -> bool {
         self.is_unexpected(gate) && gate.counts(self.weight)
     }
 
     /// Notes whether it fails the run, or is excused.
-    pub(crate) fn classify(&mut self, gate: &Gate) {
+    pub(crate) fn classify(&mut self, gate: &FailingCauses) {
         self.is_new = self.fails(gate);
         self.is_excused = self.is_unexpected(gate) && !self.is_new;
     }
@@ -268,8 +268,8 @@ impl Finding {
         self.is_excused &= !is_new;
     }
 
-    fn rank(&self) -> Rank {
-        Rank {
+    fn rank(&self) -> GroupRank {
+        GroupRank {
             occurs_without_fault: self.fault.is_none(),
             tier: self.tier,
             is_only_an_error: !self.has_wrong_items,
@@ -295,7 +295,7 @@ impl Finding {
 /// report.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Summary {
+pub struct RecoverySummary {
     /// The saved cases that were run.
     pub replayed: u64,
     /// The outcome of each saved case, followed by the new causes that no saved case covers.
@@ -360,7 +360,7 @@ pub struct Summary {
     #[serde(skip)]
     pub(crate) passed_steps: BTreeMap<String, String>,
     /// The findings: those that need an injected fault first, and then by severity.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<FailureGroup>,
     /// The reason for each program or saved case that ended inconclusively, and for each program that also fails on the
     /// reference model.
     pub not_compared: Vec<String>,
@@ -378,10 +378,10 @@ pub struct Summary {
     pub interrupted: bool,
 }
 
-impl Summary {
+impl RecoverySummary {
     /// If saved cases were replayed, appends to their list each new cause that no saved case covers. `items` has the results of the
     /// item programs, whose causes are listed too.
-    pub(crate) fn note_new_causes(&mut self, items: &Report) {
+    pub(crate) fn note_new_causes(&mut self, items: &ItemReport) {
         // A report that `--report` has read from a file already has such entries, so remove them first.
         self.saved_cases
             .retain(|it| it.outcome != ReplayOutcome::New);
@@ -409,18 +409,22 @@ impl Summary {
     }
 
     /// Adds a finding, or merges it into the one with the same cause, keeping the simpler example.
-    pub(crate) fn add(&mut self, mut finding: Finding, gate: &Gate) {
+    pub(crate) fn add(&mut self, mut finding: FailureGroup, gate: &FailingCauses) {
         finding.classify(gate);
         match self.findings.iter_mut().find(|it| it.is_same_as(&finding)) {
             Some(existing) => existing.merge(finding),
             None => self.findings.push(finding),
         }
-        self.findings.sort_by_key(Finding::rank);
+        self.findings.sort_by_key(FailureGroup::rank);
     }
 
     /// Withdraws the doubt about each cause that is not judged in one program, but that another has confirmed.
     pub(crate) fn settle_confirmed_causes(&mut self) {
-        let confirmed: BTreeSet<&String> = self.findings.iter().flat_map(Finding::causes).collect();
+        let confirmed: BTreeSet<&String> = self
+            .findings
+            .iter()
+            .flat_map(FailureGroup::causes)
+            .collect();
         self.not_compared.retain(|reason| {
             let cause = self.unconfirmed.get(reason);
             cause.is_none_or(|it| !confirmed.contains(it))
@@ -428,7 +432,7 @@ impl Summary {
     }
 
     /// The findings that fail the run.
-    pub(crate) fn new_findings(&self) -> impl Iterator<Item = &Finding> {
+    pub(crate) fn new_findings(&self) -> impl Iterator<Item = &FailureGroup> {
         self.findings.iter().filter(|finding| finding.is_new)
     }
 
@@ -444,14 +448,14 @@ mod tests {
 
     #[test]
     fn a_cause_that_another_program_has_confirmed_is_no_longer_in_doubt() {
-        let mut summary = Summary::default();
+        let mut summary = RecoverySummary::default();
         for cause in ["confirmed", "seen once"] {
             let reason = format!("{cause}: it did not happen again");
             summary.not_compared.push(reason.clone());
             summary.unconfirmed.insert(reason, cause.to_owned());
         }
-        let finding = Finding::new(Tier::Behaviour, "confirmed".to_owned(), String::new());
-        summary.add(finding, &Gate::default());
+        let finding = FailureGroup::new(Tier::Behaviour, "confirmed".to_owned(), String::new());
+        summary.add(finding, &FailingCauses::default());
         summary.settle_confirmed_causes();
         assert_eq!(summary.not_compared, ["seen once: it did not happen again"]);
     }

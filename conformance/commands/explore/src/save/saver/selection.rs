@@ -13,14 +13,14 @@ use lookback_reporting::story::Severity;
 
 use crate::judge::exploration::Exploration;
 use crate::judge::items::results::CauseReport;
-use crate::judge::recovery::Finding;
-use crate::save::{Drafts, Options};
+use crate::judge::recovery::FailureGroup;
+use crate::save::{Drafts, SaveOptions};
 
 /// A new finding that has no shrunk case yet.
 #[derive(Clone, Copy)]
 pub(super) enum UnshrunkFinding<'a> {
     /// A finding of a recovery program or of a saved case.
-    Recovery(&'a Finding),
+    Recovery(&'a FailureGroup),
     /// A difference of an item program from the reference model.
     Items(&'a CauseReport),
 }
@@ -90,7 +90,7 @@ pub(super) struct SaveQueue<'a> {
 impl<'a> SaveQueue<'a> {
     /// Selects up to `findings_max` candidates, in the order of their [`Priority`]. One difference of an item program may be selected on
     /// top of that limit; see [`selects_one_item_difference`].
-    pub fn of(run: &'a Exploration, options: &Options, drafts: &Drafts) -> Self {
+    pub fn of(run: &'a Exploration, options: &SaveOptions, drafts: &Drafts) -> Self {
         let UnshrunkFindings {
             recovery,
             mut items,
@@ -123,7 +123,7 @@ impl<'a> SaveQueue<'a> {
 
 /// Whether the top-ranked difference of the item programs is selected regardless of `findings_max`, and none of their others. That is the
 /// default for a run that is set to stop at its first new difference. A number that the user has given with `--shrink` applies to all.
-fn selects_one_item_difference(options: &Options) -> bool {
+fn selects_one_item_difference(options: &SaveOptions) -> bool {
     let is_set_to_stop_at_first = !options.keeps_going;
     // `Options` has no field for this, but the command sets `repeats_kinds` exactly if `--shrink` is given.
     let has_default_limit = !options.repeats_kinds;
@@ -173,7 +173,7 @@ fn by_priority<'a>(recovery: Split<'a>, items: Split<'a>) -> Vec<UnshrunkFinding
 /// of its group in a [`Split`].
 struct UnshrunkFindings<'a> {
     /// In the order of the report.
-    recovery: Vec<&'a Finding>,
+    recovery: Vec<&'a FailureGroup>,
     /// In the order of their [`CandidateRank`].
     items: Vec<&'a CauseReport>,
 }
@@ -243,7 +243,7 @@ impl<'a> Split<'a> {
     }
 
     /// Groups findings by their [`DefectKey`] and by the injected fault that they need.
-    fn by_kind(findings: Vec<&'a Finding>) -> Self {
+    fn by_kind(findings: Vec<&'a FailureGroup>) -> Self {
         let mut split = Self::default();
         let mut seen = BTreeSet::new();
         for finding in findings {

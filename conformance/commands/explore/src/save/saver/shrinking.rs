@@ -1,7 +1,7 @@
 //! The second stage of `Saver`: shrinks one finding by running smaller versions of its case on the service.
 //!
 //! It starts from the finding's *whole* case, the one that has not been shrunk yet. The search may have saved that as a *draft* in
-//! [`Drafts`]; otherwise it is made now. An [`Entry`] is such a case with all that is needed to save it.
+//! [`Drafts`]; otherwise it is made now. An [`FailingProgram`] is such a case with all that is needed to save it.
 //!
 //! [`reproduce`] shrinks the case, whether it comes from a recovery program or from an item program. There is one exception: if no case
 //! can assert the difference that an item program has found, the item program itself is shrunk.
@@ -11,30 +11,30 @@ use lookback_cases::run::{CaseResult, Verdict};
 use lookback_reproduce::{NotReproduced, Reproduction, reproduce};
 
 use super::selection::UnshrunkFinding;
-use crate::judge::items::Pair;
+use crate::judge::items::ServicePair;
 use crate::judge::items::results::CauseReport;
 use crate::run::Explorer;
 use crate::run::recovery::model_failure;
-use crate::save::{Drafts, Entry, Progress};
-use crate::settings::Plan;
+use crate::save::{Drafts, FailingProgram, ShrinkProgress};
+use crate::settings::ItemSettings;
 use crate::shrink::assertion::Gaps;
-use crate::shrink::{Shrunk, shrink, shrink_until};
+use crate::shrink::{ShrunkItemProgram, shrink, shrink_until};
 
 /// The result of shrinking a finding.
 pub(super) enum Shrinking {
     Done {
-        entry: Box<Entry>,
+        entry: Box<FailingProgram>,
         shrunk: Box<Reproduction>,
     },
     Failed {
-        entry: Box<Entry>,
+        entry: Box<FailingProgram>,
         why: NotReproduced,
         /// Whether the whole case still shows a defect of the service.
         still_fails: bool,
     },
     /// No case can assert this difference, for example because the service of `--against`, and not the model, gave the expected response.
     /// The shrunk item program is saved as a case that only records the responses.
-    Observed(Box<Shrunk>),
+    Observed(Box<ShrunkItemProgram>),
     /// The item program has not shown its difference again.
     Vanished,
 }
@@ -43,13 +43,13 @@ pub(super) struct FindingShrinker<'s> {
     /// Runs recovery programs.
     pub explorer: &'s Explorer,
     /// Runs item programs.
-    pub pair: &'s Pair,
+    pub pair: &'s ServicePair,
     /// Regenerates an item program from its number.
-    pub plan: &'s Plan,
+    pub plan: &'s ItemSettings,
     pub drafts: &'s Drafts,
     /// The name of the service, for the names of files.
     pub target: &'s str,
-    pub progress: &'s Progress,
+    pub progress: &'s ShrinkProgress,
     /// Whether the time is up, or the run was interrupted.
     pub stops: &'s (dyn Fn() -> bool + Sync),
 }
@@ -65,9 +65,9 @@ impl FindingShrinker<'_> {
         let entry = match (candidate, draft) {
             (UnshrunkFinding::Recovery(_), Some(draft)) if draft.is_from_earlier_run => draft,
             // The search may have found a shorter program since it saved the draft. So make the entry anew, and keep only the draft's file.
-            (UnshrunkFinding::Recovery(finding), draft) => Entry {
+            (UnshrunkFinding::Recovery(finding), draft) => FailingProgram {
                 file: draft.and_then(|it| it.file),
-                ..Entry::of_finding(finding, &self.drafts.command)?
+                ..FailingProgram::of_finding(finding, &self.drafts.command)?
             },
             (UnshrunkFinding::Items(_), Some(draft)) => draft,
             (UnshrunkFinding::Items(report), None) => {
@@ -87,7 +87,7 @@ impl FindingShrinker<'_> {
             return Some(Shrinking::Vanished);
         };
         // Convert the item program to a case, with its waits between calls (its gaps).
-        let entry = Entry::of_difference(
+        let entry = FailingProgram::of_difference(
             self.pair,
             &whole,
             self.target,
@@ -118,7 +118,7 @@ impl FindingShrinker<'_> {
     async fn shrink_entry(
         &self,
         candidate: UnshrunkFinding<'_>,
-        entry: Entry,
+        entry: FailingProgram,
         tries_max: u32,
     ) -> Option<Shrinking> {
         let case = entry.case_for_shrinker()?;
@@ -182,7 +182,7 @@ impl FindingShrinker<'_> {
     async fn still_fails(
         &self,
         candidate: UnshrunkFinding<'_>,
-        entry: &Entry,
+        entry: &FailingProgram,
         why: &NotReproduced,
     ) -> bool {
         if matches!(why, NotReproduced::ByModel) {

@@ -11,23 +11,23 @@ use std::path::Path;
 use lookback_cases::corpus::Corpus;
 use lookback_command::CommandError;
 use lookback_reproduce::files::write_new;
-use lookback_reproduce::{Failure, NotReproduced, Reproduction};
+use lookback_reproduce::{NotReproduced, Reproduction, TrackedFailure};
 
 use super::selection::UnshrunkFinding;
 use super::shrinking::Shrinking;
 use crate::judge::exploration::Exploration;
 use crate::save::drafts::Stored;
-use crate::save::{Drafts, Entry, Options, SaveEvent, SaveOutcome, internal_error};
-use crate::settings::Gate;
-use crate::shrink::{Shrunk, case_file};
+use crate::save::{Drafts, FailingProgram, SaveEvent, SaveOptions, SaveOutcome, internal_error};
+use crate::settings::FailingCauses;
+use crate::shrink::{ShrunkItemProgram, case_file};
 
 pub(super) struct CaseWriter<'w> {
     pub run: &'w Exploration,
-    pub options: &'w Options,
+    pub options: &'w SaveOptions,
     pub drafts: &'w Drafts,
     pub corpus: &'w Corpus,
     /// Says which failures fail the run.
-    pub gate: &'w Gate,
+    pub gate: &'w FailingCauses,
     /// Receives what became of each finding.
     pub observe: &'w dyn Fn(SaveEvent<'_>),
 }
@@ -85,7 +85,7 @@ impl CaseWriter<'_> {
     fn write_regression(
         &self,
         cause: &str,
-        entry: Entry,
+        entry: FailingProgram,
         shrunk: &Reproduction,
     ) -> Result<(), CommandError> {
         let mut others = Vec::new();
@@ -105,7 +105,7 @@ impl CaseWriter<'_> {
     }
 
     /// Saves a different defect that the shrinker found, unless the run has already reported it or a saved case covers it.
-    fn write_other(&self, mut other: Entry) -> Result<(), CommandError> {
+    fn write_other(&self, mut other: FailingProgram) -> Result<(), CommandError> {
         if self.is_reported(&other.failure) || self.drafts.has_case_for(&other.title) {
             return Ok(());
         }
@@ -117,7 +117,7 @@ impl CaseWriter<'_> {
     }
 
     /// Whether the run's recovery programs have already found what seems to be the same defect as `failure`.
-    fn is_reported(&self, failure: &Failure) -> bool {
+    fn is_reported(&self, failure: &TrackedFailure) -> bool {
         // Only an error response is distinctive enough to be matched against the findings of other programs.
         if !failure.finding().got.is_error() {
             return false;
@@ -131,7 +131,7 @@ impl CaseWriter<'_> {
     fn write_unconfirmed(
         &self,
         cause: &str,
-        mut entry: Entry,
+        mut entry: FailingProgram,
         shrunk: &Reproduction,
     ) -> Result<(), CommandError> {
         let folder = self.drafts.folder.unconfirmed();
@@ -145,7 +145,7 @@ impl CaseWriter<'_> {
     fn write_unshrunk_regression(
         &self,
         cause: &str,
-        mut entry: Entry,
+        mut entry: FailingProgram,
         why: &NotReproduced,
     ) -> Result<(), CommandError> {
         let path = match entry.path() {
@@ -161,7 +161,7 @@ impl CaseWriter<'_> {
     fn write_unshrunk_unconfirmed(
         &self,
         cause: &str,
-        mut entry: Entry,
+        mut entry: FailingProgram,
         why: &NotReproduced,
     ) -> Result<(), CommandError> {
         entry.remove_files()?;
@@ -176,7 +176,7 @@ impl CaseWriter<'_> {
     }
 
     /// Saves an item program as a case that only records the responses.
-    fn write_observed(&self, cause: &str, shrunk: &Shrunk) -> Result<(), CommandError> {
+    fn write_observed(&self, cause: &str, shrunk: &ShrunkItemProgram) -> Result<(), CommandError> {
         let service = self.options.target.as_deref().unwrap_or("The service");
         let text = case_file::text(shrunk, service, &self.drafts.command);
         let file_name = case_file::name(self.options.target(), shrunk) + ".json";

@@ -4,17 +4,17 @@
 //! counts only if it has none again.
 //!
 //! A difference is new if its *cause*, the symptom by which differences are grouped, is neither listed as known nor seen earlier in this
-//! run. A [`Pair`] is the two services whose responses are compared: the target and the reference.
+//! run. A [`ServicePair`] is the two services whose responses are compared: the target and the reference.
 
 use std::collections::BTreeMap;
 
 use lookback_reporting::incidents::{Incident, IncidentKind};
 use lookback_traffic::program::Program;
 
-use crate::judge::items::Pair;
-use crate::judge::items::difference::Kind;
-use crate::judge::items::execute::{Difference, ProgramResult};
-use crate::judge::items::intervals::{Interval, TOKEN_S};
+use crate::judge::items::ServicePair;
+use crate::judge::items::difference::DifferenceKind;
+use crate::judge::items::execute::{DifferingStep, ProgramResult};
+use crate::judge::items::intervals::{RequestInterval, TOKEN_S};
 use crate::judge::items::results::CampaignResult;
 use crate::run::side::WAIT_MAX;
 use crate::settings::CampaignControl;
@@ -25,7 +25,7 @@ const NEEDS_TIMER: &str = "a difference that shows only after a token or a limit
 
 /// Examines the differences of one program.
 pub(in crate::search) struct Examiner<'a> {
-    pub pair: &'a Pair,
+    pub pair: &'a ServicePair,
     pub control: &'a CampaignControl,
     pub number: u64,
     pub program: &'a Program,
@@ -53,7 +53,7 @@ impl Examiner<'_> {
                 .iter()
                 .any(|it| it.step == difference.step);
             let has_passed = self.is_new(&difference, result) && has_compared_all && !differs_again;
-            if has_passed && difference.cause.kind == Kind::Unanswered {
+            if has_passed && difference.cause.kind == DifferenceKind::Unanswered {
                 continue;
             }
             if has_passed {
@@ -70,7 +70,7 @@ impl Examiner<'_> {
         Box::pin(self.pair.run_within(program, &name, wait_max)).await
     }
 
-    fn is_new(&self, difference: &Difference, result: &CampaignResult) -> bool {
+    fn is_new(&self, difference: &DifferingStep, result: &CampaignResult) -> bool {
         // The key of a cause begins with the index of its entry among the known differences, which a new cause lacks.
         let key_if_new = (None, difference.cause.clone());
         self.pair.known(difference).is_none() && !result.causes.contains_key(&key_if_new)
@@ -86,7 +86,7 @@ impl Examiner<'_> {
         };
         // Step indexes start after the CreateTable requests, of which there is one per table.
         let first_step = self.program.tables.len() + first_position;
-        let may_be_effect = |it: &Difference| it.step >= first_step && self.is_new(it, result);
+        let may_be_effect = |it: &DifferingStep| it.step >= first_step && self.is_new(it, result);
         let differences = &mut first.differences;
         if !differences.iter().any(may_be_effect) {
             return;
@@ -96,7 +96,7 @@ impl Examiner<'_> {
             untimed.steps.remove(*position);
         }
         let untimed_run = self.run(&untimed, "untimed").await;
-        let comes_again = |difference: &Difference| {
+        let comes_again = |difference: &DifferingStep| {
             let mut later = untimed_run.differences.iter();
             later.any(|it| it.cause == difference.cause)
         };
@@ -115,7 +115,7 @@ fn positions_after_intervals(program: &Program) -> Vec<usize> {
     let mut positions = Vec::new();
     for (position, step) in program.steps.iter().enumerate() {
         now_s += step.gap_s;
-        let Some(interval) = Interval::of(step) else {
+        let Some(interval) = RequestInterval::of(step) else {
             continue;
         };
         let start_s = *starts_s.entry(interval).or_insert(now_s);

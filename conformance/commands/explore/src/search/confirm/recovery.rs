@@ -19,12 +19,12 @@ use lookback_cases::run::{CaseResult, Options, TargetLost};
 use lookback_cases::verdict::trail::CheckId;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_engine::{Explanation, Recheck, Ruling};
-use lookback_reproduce::Failure;
+use lookback_reproduce::TrackedFailure;
 
-use crate::judge::recovery::Finding;
+use crate::judge::recovery::FailureGroup;
 use crate::run::recovery::{Execution, explanation, model_failure};
 use crate::run::{Explorer, lock};
-use crate::save::Entry;
+use crate::save::FailingProgram;
 
 /// How many reruns have to confirm that a listed cause has spread.
 const RERUNS_OF_SPREAD_CAUSE: usize = 6;
@@ -60,7 +60,7 @@ impl Explorer {
         findings.retain(|it| it.fails(gate) && is_open(&it.cause));
         // Keep the first finding of each cause.
         findings.retain(|it| seen_causes.insert(it.cause.clone()));
-        let spread: Vec<Finding> = findings.extract_if(.., |it| it.has_spread).collect();
+        let spread: Vec<FailureGroup> = findings.extract_if(.., |it| it.has_spread).collect();
         for finding in spread {
             let explanation = self.examine_spread(execution, &finding).await?;
             execution.explanations.insert(finding.cause, explanation);
@@ -71,7 +71,7 @@ impl Explorer {
             .map(|it| self.examine_finding(execution, it));
         let explained = futures::future::try_join_all(examinations).await?;
 
-        for (Finding { cause, .. }, explained) in findings.into_iter().zip(explained) {
+        for (FailureGroup { cause, .. }, explained) in findings.into_iter().zip(explained) {
             let Explained { explanation, why } = explained;
             let seed = self.settings.seed;
             let reason = match explanation {
@@ -104,13 +104,13 @@ impl Explorer {
     async fn examine_spread(
         &self,
         execution: &Execution,
-        finding: &Finding,
+        finding: &FailureGroup,
     ) -> Result<Explanation, TargetLost> {
         let is_unsteady = lock(&self.unsteady).contains(&finding.cause);
         if is_unsteady || !self.may_rerun() {
             return Ok(Explanation::Sometimes);
         }
-        let Some(entry) = Entry::of_finding(finding, "") else {
+        let Some(entry) = FailingProgram::of_finding(finding, "") else {
             return Ok(Explanation::Sometimes);
         };
         let step = entry.failure.finding().step.index;
@@ -122,7 +122,7 @@ impl Explorer {
             let mut failures = reruns
                 .iter()
                 .flat_map(|it| &it.failure)
-                .flat_map(Failure::all_of);
+                .flat_map(TrackedFailure::all_of);
             if !failures.any(|it| it.finding().step.index == step) {
                 lock(&self.unsteady).insert(finding.cause.clone());
                 return Ok(Explanation::Sometimes);
@@ -138,7 +138,7 @@ impl Explorer {
     }
 
     /// The options for a run without the writes before `finding` that the service had to reject.
-    fn options_for(&self, execution: &Execution, finding: &Finding) -> Options {
+    fn options_for(&self, execution: &Execution, finding: &FailureGroup) -> Options {
         Options {
             omitted: execution.wrong_writes_before(finding),
             ..self.options(self.settings.wait_s_max)
@@ -149,10 +149,10 @@ impl Explorer {
     async fn examine_finding(
         &self,
         execution: &Execution,
-        finding: &Finding,
+        finding: &FailureGroup,
     ) -> Result<Explained, TargetLost> {
         // This entry is not saved, so it cites no command. There is none if no valid case can show the finding alone.
-        let entry = Entry::of_finding(finding, "");
+        let entry = FailingProgram::of_finding(finding, "");
         let program = entry.as_ref().map_or(&execution.case, |it| &it.program);
         if let Some(why) = model_failure(program, self.pool.identities()).await {
             return Ok(Explained::new(Explanation::FailsOnModel, why));
@@ -201,7 +201,7 @@ impl Explorer {
     async fn explain(
         &self,
         program: &Program,
-        failure: &Failure,
+        failure: &TrackedFailure,
         company: &[Arc<Program>],
         options: Options,
     ) -> Result<Explained, TargetLost> {
@@ -226,7 +226,7 @@ impl Explorer {
     pub(crate) async fn holds_by_itself(
         &self,
         program: &Program,
-        failure: &Failure,
+        failure: &TrackedFailure,
         is_flaky: bool,
     ) -> bool {
         if model_failure(program, self.pool.identities())
@@ -252,19 +252,19 @@ impl Explorer {
 }
 
 /// Whether the service has crashed, or has failed to restart.
-fn is_outage(failure: &Failure) -> bool {
+fn is_outage(failure: &TrackedFailure) -> bool {
     failure.finding().harm().is_some_and(Harm::is_outage)
 }
 
 /// What a `rerun` of a program has made of its `first` failure. The same kind of failure at another step counts too.
-fn recheck(rerun: &CaseResult, program: &Program, first: &Failure) -> Recheck {
+fn recheck(rerun: &CaseResult, program: &Program, first: &TrackedFailure) -> Recheck {
     let finding = first.finding();
     // A wrong field is checked by a further step at the end of its program.
     let step = match finding.assertion {
         Some(_) => program.steps.len().checked_sub(1),
         None => finding.step.index,
     };
-    let mut failures = rerun.failure.iter().flat_map(Failure::all_of);
+    let mut failures = rerun.failure.iter().flat_map(TrackedFailure::all_of);
     if failures.any(|it| it.finding().step.index == step || it.is_like(first)) {
         return Recheck::Failed;
     }
@@ -282,7 +282,7 @@ fn recheck(rerun: &CaseResult, program: &Program, first: &Failure) -> Recheck {
 
 impl Execution {
     /// The positions of the requests before `finding` that the service accepted although it had to reject them.
-    fn wrong_writes_before(&self, finding: &Finding) -> Vec<String> {
+    fn wrong_writes_before(&self, finding: &FailureGroup) -> Vec<String> {
         // The case for a wrong field numbers its steps differently from the program, so these positions would not apply to it.
         if finding.is_of_field() {
             return Vec::new();

@@ -7,7 +7,7 @@ use super::flaw::Flaw;
 use super::open::{SETTINGS_LAG_S, SHAPE};
 use super::{Copy, Shadow};
 use crate::fields::Differences;
-use crate::fields::compare::Call;
+use crate::fields::compare::DescribedCall;
 use crate::fields::description::{arn_of, changed_table, description, source_table};
 use crate::json::{Json, body_of};
 use crate::knowledge::changes::changes_of;
@@ -52,9 +52,9 @@ impl Shadow {
         } else {
             input
         };
-        let call = Call {
+        let call = DescribedCall {
             open: &open,
-            ..Call::new(operation, given, step, now_s)
+            ..DescribedCall::new(operation, given, step, now_s)
         };
         let found = self.compare_responses(call, [&model, shown]);
         if operation == "CreateTable" {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{BAND_S, Writes};
+use super::{BAND_S, KeyWrites};
 use crate::equality::canonical_key;
 use crate::fields::Differences;
 use crate::fields::report::finding;
@@ -24,7 +24,7 @@ struct Presence {
     may_have_been_there: bool,
 }
 
-impl Writes {
+impl KeyWrites {
     /// Takes the descriptions of one backup by the model and by the service.
     pub fn wrong_count(&self, step: usize, model: &Value, shown: &Value) -> Differences {
         let count = shown.at("/SourceTableDetails/ItemCount");

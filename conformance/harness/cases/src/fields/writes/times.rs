@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use lookback_client::body::table_name;
 use serde_json::{Value, json};
 
-use super::{Action, BAND_S, Write, Writes};
+use super::{BAND_S, KeyAction, KeyWrite, KeyWrites};
 use crate::equality::{are_equal, canonical_key};
 use crate::fields::Differences;
 use crate::fields::classes::sections_of;
@@ -21,17 +21,17 @@ use crate::verdict::trail::NotCompared::{self, UnknownToModel, UnusableResponse}
 
 /// What the records of one export are compared with.
 struct Period<'w> {
-    writes: &'w Writes,
+    writes: &'w KeyWrites,
     end_s: f64,
     /// By how much the time of a record may differ from that of its write.
     slack_s: f64,
     /// With a filter or a projection, a record may differ from what the last write has left.
     shows_whole_items: bool,
     /// They may have written any key.
-    statements: Vec<&'w Write>,
+    statements: Vec<&'w KeyWrite>,
 }
 
-impl Writes {
+impl KeyWrites {
     /// `export` is the model's description, and `latency_s` the longest time that a call has taken.
     pub fn first_wrong_time(
         &self,
@@ -79,7 +79,11 @@ impl Writes {
 
 impl<'w> Period<'w> {
     /// The writes whose time a record with this new image may have.
-    fn candidates(&self, new: Option<&Value>, of_key: &[(&'w Write, &Action)]) -> Vec<&'w Write> {
+    fn candidates(
+        &self,
+        new: Option<&Value>,
+        of_key: &[(&'w KeyWrite, &KeyAction)],
+    ) -> Vec<&'w KeyWrite> {
         // An export without an end may stop at the latest restorable time.
         let certain_s = self.end_s - self.slack_s - LAG_WAIT_S;
         let mut since_reading = 0;
@@ -105,7 +109,7 @@ impl<'w> Period<'w> {
     fn compare(
         &self,
         record: &Value,
-        of_key: &[(&'w Write, &Action)],
+        of_key: &[(&'w KeyWrite, &KeyAction)],
     ) -> Result<Option<Wrong>, NotCompared> {
         let new = record.get("new");
         let candidates = self.candidates(new, of_key);
@@ -191,9 +195,9 @@ mod tests {
             json!({ "TableArn": "t", "IncrementalExportSpecification": { "ExportToTime": 9000 } });
         let deleted_early = [json!({ "keys": key, "at_s": 3000 })];
         for (has_expiry, finding_count) in [(true, 0), (false, 1)] {
-            let mut writes = Writes {
+            let mut writes = KeyWrites {
                 has_expiry,
-                ..Writes::default()
+                ..KeyWrites::default()
             };
             let steps = [("PutItem", "Item", 1000.0), ("DeleteItem", "Key", 5000.0)];
             for (step, (operation, field, at_s)) in steps.into_iter().enumerate() {
@@ -217,7 +221,7 @@ mod tests {
             if is_filtered {
                 export["FilterSpecification"] = json!({ "ProjectionExpression": "pk" });
             }
-            let mut writes = Writes::default();
+            let mut writes = KeyWrites::default();
             let put = Request::of("PutItem", &json!({ "TableName": "t", "Item": item }));
             let update = Request::of("UpdateItem", &json!({ "TableName": "t", "Key": key }));
             for (step, (request, at_s)) in [(put, 1000.0), (update, 5000.0)].iter().enumerate() {

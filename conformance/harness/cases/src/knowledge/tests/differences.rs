@@ -2,15 +2,15 @@
 
 use serde_json::{Value, json};
 
-use crate::knowledge::Deviation::{Extra, Missing};
-use crate::knowledge::Outcome::{Accepted, Rejected, ServerError};
+use crate::knowledge::AnswerKind::{Accepted, Rejected, ServerError};
+use crate::knowledge::MemberDeviation::{Extra, Missing};
 use crate::knowledge::*;
 
-const INVALID: Outcome<'_> = Rejected("ValidationException");
-const FAILED_CONDITION: Outcome<'_> = Rejected("ConditionalCheckFailedException");
+const INVALID: AnswerKind<'_> = Rejected("ValidationException");
+const FAILED_CONDITION: AnswerKind<'_> = Rejected("ConditionalCheckFailedException");
 const DOUBT: &str = "a doubt";
 
-fn word(ruling: Ruling) -> &'static str {
+fn word(ruling: RowRuling) -> &'static str {
     ruling.rule().unwrap_or(DOUBT)
 }
 
@@ -18,11 +18,11 @@ fn word(ruling: Ruling) -> &'static str {
 fn ruled(
     operation: &str,
     mut request: Value,
-    expected: Outcome<'_>,
-    found: Outcome<'_>,
+    expected: AnswerKind<'_>,
+    found: AnswerKind<'_>,
 ) -> &'static str {
     request["TableName"] = "music".into();
-    let call = Call {
+    let call = DifferingRequest {
         operation,
         request: &request,
         has_missing_table: false,
@@ -40,16 +40,16 @@ fn a_member_of_a_response_has_the_ruling_of_its_row() {
     for (operation, pointer, deviation, expected) in [
         ("Query", "/LastEvaluatedKey", missing, "ITEM-022"),
         ("Query", "/LastEvaluatedKey", extra, DOUBT),
-        ("Scan", "/ScannedCount", Deviation::Value, "ITEM-042"),
+        ("Scan", "/ScannedCount", MemberDeviation::Value, "ITEM-042"),
         ("GetItem", "/Item", empty, "ITEM-024"),
         ("PutItem", "/Attributes", empty, DOUBT),
-        ("PutItem", "/Item/pk/S", Deviation::Value, "API-002"),
+        ("PutItem", "/Item/pk/S", MemberDeviation::Value, "API-002"),
         ("PutItem", "/Invented", extra, DOUBT),
         ("Scan", "/ConsumedCapacity/ReadCapacityUnits", extra, DOUBT),
         (
             "Scan",
             "/ConsumedCapacity/ReadCapacityUnits",
-            Deviation::Type,
+            MemberDeviation::Type,
             "API-003",
         ),
         ("DescribeTable", "/Table/Replicas", extra, "API-031"),
@@ -77,13 +77,13 @@ fn a_member_of_a_response_has_the_ruling_of_its_row() {
         (
             "TransactWriteItems",
             "/CancellationReasons/1/Code",
-            Deviation::Value,
+            MemberDeviation::Value,
             "ITEM-018",
         ),
         (
             "TransactWriteItems",
             "/CancellationReasons/1/Message",
-            Deviation::Value,
+            MemberDeviation::Value,
             DOUBT,
         ),
         (
@@ -101,7 +101,7 @@ fn a_member_of_a_response_has_the_ruling_of_its_row() {
         (
             "DescribeLimits",
             "/TableMaxReadCapacityUnits",
-            Deviation::Value,
+            MemberDeviation::Value,
             DOUBT,
         ),
         (

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::corpus::Strength;
 use crate::finding::{Finding, Got, Place, Reply, StepId, StepKind, Wanted};
-use crate::knowledge::{Ruling, Strictness, Weight};
+use crate::knowledge::{RowRuling, Strictness, Weight};
 
 const SINGLE_SOURCE: &str = "BACKUP-DELETE-007";
 
@@ -90,7 +90,7 @@ fn an_unknown_member_is_weak_and_a_known_one_is_not() {
             expected
         );
     }
-    assert_eq!(Ruling::UnknownMember.weight(), Weight::Weak);
+    assert_eq!(RowRuling::UnknownMember.weight(), Weight::Weak);
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn only_a_weak_difference_fails_because_it_is_new() {
         is_strict: false,
         has_earlier_result: true,
     };
-    let weak = Ruling::Rule(SINGLE_SOURCE).weight();
+    let weak = RowRuling::Rule(SINGLE_SOURCE).weight();
     assert!(weak.fails(strictness) && !weak.fails(Strictness::default()));
-    assert!(!Ruling::Doubt("why").weight().fails(strictness));
+    assert!(!RowRuling::Doubt("why").weight().fails(strictness));
 }

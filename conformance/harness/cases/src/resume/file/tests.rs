@@ -5,7 +5,7 @@ use super::*;
 /// A file of the first release, with a case at each stage.
 const FIRST_RELEASE_FILE: &str = include_str!("../../../../../tests/compatibility/resume.json");
 
-fn state() -> State {
+fn state() -> RunProgress {
     parse(Path::new("run.json"), FIRST_RELEASE_FILE.as_bytes()).unwrap()
 }
 
@@ -34,8 +34,8 @@ fn state_round_trips_and_leaves_no_temporary_file() {
     assert_eq!(file.read().unwrap(), None);
     file.write(&state()).unwrap();
     assert_eq!(file.read().unwrap(), Some(state()));
-    file.write(&State::default()).unwrap();
-    assert_eq!(file.read().unwrap(), Some(State::default()));
+    file.write(&RunProgress::default()).unwrap();
+    assert_eq!(file.read().unwrap(), Some(RunProgress::default()));
     assert_eq!(
         fs::read_dir(&folder).unwrap().count(),
         2,

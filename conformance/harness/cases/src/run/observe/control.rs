@@ -30,11 +30,11 @@ use crate::run::schedule::attempt::AttemptPlan;
 use crate::stored::recording::Added;
 use crate::transcript::bystanders::Bystander;
 use crate::transcript::control::Control;
-use crate::transcript::evidence::Evidence;
+use crate::transcript::evidence::TableEvidence;
 use crate::transcript::readings::Lack;
 use crate::transcript::requests::{is_read, may_start_expiry, starts_job};
 use crate::transcript::writes::writes_items;
-use crate::transcript::{Items, State, Transcript};
+use crate::transcript::{KnownItems, State, Transcript};
 
 /// The maximum number of keys in a BatchGetItem (ITEM-017).
 pub const BATCH_KEYS_MAX: usize = 100;
@@ -177,22 +177,22 @@ impl Before {
         answer: &Answer,
     ) {
         if !writes_items(&request.operation) {
-            session.note(Evidence::Passed(match answer.raw.status {
+            session.note(TableEvidence::Passed(match answer.raw.status {
                 400 => self.bystanders_of_rejection,
                 _ => self.bystanders_of_success,
             }));
             let call = Box::new((Request::clone(&request), answer.clone()));
-            session.note(Evidence::Answered(call, self.now_s));
+            session.note(TableEvidence::Answered(call, self.now_s));
         } else if !answer.is_throttle() {
-            session.note(Evidence::Wrote(request, answer.is_ok()));
+            session.note(TableEvidence::Wrote(request, answer.is_ok()));
         }
     }
 }
 
 /// Notes what a table has to hold, where only the case can say that.
-pub fn note_expected(session: &mut Session<'_>, table: &str, items: &Items) {
+pub fn note_expected(session: &mut Session<'_>, table: &str, items: &KnownItems) {
     if let Some(state) = session.transcript().and_then(|it| it.fresh_import(table)) {
-        session.note(Evidence::Imported(state, items.clone().into()));
+        session.note(TableEvidence::Imported(state, items.clone().into()));
     }
 }
 
@@ -200,7 +200,7 @@ pub fn note_expected(session: &mut Session<'_>, table: &str, items: &Items) {
 pub async fn before_wait(session: &mut Session<'_>, seconds: f64) {
     if seconds >= IDLE_S_MIN {
         let bystanders = read_bystanders(session, Transcript::bystanders_of_time).await;
-        session.note(Evidence::Passed(bystanders));
+        session.note(TableEvidence::Passed(bystanders));
     }
 }
 
@@ -233,7 +233,7 @@ pub async fn end_states(
             false => None,
         };
         read_in_time(session, state).await;
-        session.note(Evidence::Ended(state, ended_s, expire));
+        session.note(TableEvidence::Ended(state, ended_s, expire));
     }
     Ok(())
 }
@@ -258,7 +258,7 @@ pub async fn blames(
     session: &mut Session<'_>,
     subject: BlamedRead<'_>,
     compared: &ComparedItems,
-    expected: Option<&Items>,
+    expected: Option<&KnownItems>,
 ) -> Vec<Blamed> {
     while let Some(transcript) = session.transcript() {
         match blame::trace::blames(transcript, subject, compared, expected) {
@@ -300,7 +300,7 @@ fn read_table<'s>(session: &'s mut Session<'_>, state: State) -> BoxFuture<'s, (
             .and_then(|it| it.readings(state).last()?.control.clone());
         let control =
             control.map(|new| last.filter(|it| **it == new).unwrap_or_else(|| new.into()));
-        session.note(Evidence::Read(state, control));
+        session.note(TableEvidence::Read(state, control));
     })
 }
 

@@ -23,7 +23,7 @@ use crate::program::Action;
 use crate::run::Answer;
 use crate::run::observe::reads::{delete_item, get_item, put_item};
 use crate::stored::recording::Added;
-use crate::transcript::evidence::Evidence;
+use crate::transcript::evidence::TableEvidence;
 use crate::transcript::key_of;
 use crate::transcript::writes::writes_items;
 use crate::verdict::reason::Reason;
@@ -143,7 +143,7 @@ fn definition_of(session: &Session<'_>, table: &str) -> Option<(String, Value)> 
 /// Notes that the last request was a write that got the wrong response.
 pub fn note_misanswered(session: &mut Session<'_>) {
     if let Some(request) = session.calls.last_request() {
-        session.note(Evidence::Misanswered(request.clone().into()));
+        session.note(TableEvidence::Misanswered(request.clone().into()));
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::control::Controls;
 use super::env::Env;
-use super::printed::Output;
+use super::printed::ServiceOutput;
 use super::relations::CitedRelations;
 use crate::fields::Shadow;
 use crate::finding::StepId;
@@ -18,7 +18,7 @@ pub struct Observers<'a> {
     pub relations: CitedRelations<'a>,
     /// The reference model, if it gets the same calls so that all fields can be compared.
     pub shadow: Option<Box<Shadow>>,
-    pub output: Output,
+    pub output: ServiceOutput,
 }
 
 impl<'a> Observers<'a> {
@@ -31,7 +31,7 @@ impl<'a> Observers<'a> {
             controls,
             relations: CitedRelations::of(env.program, prefix, shadow.is_some()),
             shadow,
-            output: Output::default(),
+            output: ServiceOutput::default(),
         }
     }
 

@@ -12,12 +12,12 @@ use crate::run::steps::continuation::is_read;
 pub const PRINTED_LINES_MAX: usize = 20;
 
 #[derive(Default)]
-pub struct Output {
+pub struct ServiceOutput {
     /// How much of it belongs to earlier steps.
     skipped_bytes: u64,
 }
 
-impl Output {
+impl ServiceOutput {
     /// What the service has printed so far belongs to no later step.
     pub fn skip(&mut self, env: Env<'_>) {
         self.skipped_bytes = env.instance.map_or(0, |it| it.output_bytes());

@@ -16,7 +16,7 @@ use super::propagation;
 use super::session::Session;
 use crate::finding::{Finding, Findings, Got, Place, StepId, Wanted, reads_items};
 use crate::journal::wire::{Received, RecordedRequest};
-use crate::journal::{Call, Fact, Sender, Stop, Weight};
+use crate::journal::{Fact, Sender, SentCall, Stop, Weight};
 use crate::json::{Json, body_of};
 use crate::run::Answer;
 use crate::run::observe::cursor::Cursor;
@@ -261,7 +261,7 @@ impl Session<'_> {
             Box::new((RecordedRequest::of(request), answer))
         };
         let is_of_step = self.observers.controls.aside.is_none();
-        self.note(Fact::Call(Call {
+        self.note(Fact::Call(SentCall {
             sender: if is_of_step {
                 Sender::Step
             } else {

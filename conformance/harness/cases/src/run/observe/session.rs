@@ -9,7 +9,7 @@ use super::env::Env;
 use super::observers::Observers;
 use super::resources::Resources;
 use crate::bind::Bindings;
-use crate::fields::Comparison;
+use crate::fields::FieldComparison;
 use crate::finding::{Finding, Findings, Got, StepId, Wanted};
 use crate::journal::{Fact, Stop, Weight};
 use crate::judge::insight;
@@ -18,7 +18,7 @@ use crate::run::Answer;
 use crate::run::schedule::attempt::{AmbiguousWrite, Attempt, AttemptPlan};
 use crate::run::steps::suspend::save_failure;
 use crate::transcript::{State, Transcript};
-use crate::verdict::trail::Subject;
+use crate::verdict::trail::CheckSubject;
 
 /// The longest request that a report shows, in characters.
 const DISPLAYED_CHARS_MAX: usize = 1500;
@@ -80,7 +80,7 @@ impl<'a> Session<'a> {
 
     /// Notes that the current step has made its check.
     pub fn note_checked(&mut self) {
-        self.note(Fact::Checked(Subject::Step, Default::default()));
+        self.note(Fact::Checked(CheckSubject::Step, Default::default()));
     }
 
     /// Records a failure that does not end its step. No later step gets its output again.
@@ -150,15 +150,15 @@ impl<'a> Session<'a> {
     }
 
     /// Notes fields that differ from the reference model's. They fail no case.
-    pub fn note_fields(&mut self, operation: &str, comparisons: Vec<Comparison>) {
+    pub fn note_fields(&mut self, operation: &str, comparisons: Vec<FieldComparison>) {
         for comparison in comparisons {
             match comparison {
-                Comparison::Equal => {}
-                Comparison::Different(new) => new.into_iter().for_each(|finding| {
+                FieldComparison::Equal => {}
+                FieldComparison::Different(new) => new.into_iter().for_each(|finding| {
                     let findings = self.of_any_step(operation, finding);
                     self.note(Fact::Wrong(Weight::BesideBaseline, findings));
                 }),
-                Comparison::NotMade(why) => self.note(Fact::FieldsNotCompared(why)),
+                FieldComparison::NotMade(why) => self.note(Fact::FieldsNotCompared(why)),
             }
         }
     }

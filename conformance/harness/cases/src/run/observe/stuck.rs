@@ -36,7 +36,7 @@ const SLOWNESS_MAX: u32 = 10;
 const SUBJECTS: [&str; 4] = ["TableName", "BackupArn", "ExportArn", "ImportArn"];
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Kind {
+struct WorkKind {
     operation: String,
     has_bulk_data: bool,
     /// Whether its case injects faults, after which a job may be stuck for reasons of its own.
@@ -48,12 +48,12 @@ struct Kind {
 pub struct JobHistory {
     /// The shortest real time in which a job has ended, by its operation and whether it had bulk data.
     fastest: Mutex<BTreeMap<(String, bool), Duration>>,
-    stuck: Mutex<BTreeSet<Kind>>,
+    stuck: Mutex<BTreeSet<WorkKind>>,
 }
 
 impl JobHistory {
     /// The real time that a job deserves, if the service has ended a comparable one.
-    fn allowance(&self, kind: &Kind) -> Option<Duration> {
+    fn allowance(&self, kind: &WorkKind) -> Option<Duration> {
         let fastest = lock(&self.fastest);
         let took = fastest.get(&(kind.operation.clone(), kind.has_bulk_data))?;
         Some(*took * SLOWNESS_MAX)
@@ -62,7 +62,7 @@ impl JobHistory {
 
 /// The jobs of one case that have not been seen to end, by the name or the ARN that describes them.
 #[derive(Default)]
-pub struct Jobs(BTreeMap<String, (Kind, Instant)>);
+pub struct Jobs(BTreeMap<String, (WorkKind, Instant)>);
 
 fn subject(request: &Request) -> Option<String> {
     let is_listing = request.operation == "ListBackups";
@@ -106,7 +106,7 @@ impl Jobs {
             let input = body_of(request);
             let table = input.text(created_table_pointer(operation).unwrap_or("TableName"));
             let name = job_arn(answer).and_then(|it| it.as_str()).or(table);
-            let kind = Kind {
+            let kind = WorkKind {
                 operation: operation.to_owned(),
                 has_bulk_data: program.has_bulk_data(),
                 has_faults: program.faults().next().is_some(),
@@ -127,7 +127,7 @@ impl Jobs {
 
 impl Session<'_> {
     /// The kind of job that the last request has asked about.
-    fn polled_job(&self) -> Option<&Kind> {
+    fn polled_job(&self) -> Option<&WorkKind> {
         let name = subject(self.calls.last_request()?)?;
         let (kind, _) = self.resources.jobs.0.get(&name)?;
         Some(kind)

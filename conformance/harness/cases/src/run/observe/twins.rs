@@ -22,8 +22,8 @@ use crate::run::steps::pages::run_pages;
 use crate::run::steps::prepare::create_table;
 use crate::run::steps::table::wait_for_table_status;
 use crate::transcript::control::Control;
-use crate::transcript::evidence::Evidence;
-use crate::transcript::twin::{BATCH_ITEMS_MAX, Recipe, Twin, TwinEvent, names_table, renamed};
+use crate::transcript::evidence::TableEvidence;
+use crate::transcript::twin::{BATCH_ITEMS_MAX, Twin, TwinEvent, TwinRecipe, names_table, renamed};
 use crate::transcript::{State, Table};
 
 #[derive(Default)]
@@ -47,7 +47,7 @@ pub(super) async fn read_twin(session: &mut Session<'_>, twin: Twin) {
     session.step_back(was);
     let is_independent = session.knows(|it| !it.copies_into_twin(twin.state));
     let control = control.filter(|_| is_independent).map(Into::into);
-    session.note(Evidence::ReadTwin(twin, control));
+    session.note(TableEvidence::ReadTwin(twin, control));
 }
 
 /// The name of a twin, which is made if it does not exist.
@@ -70,7 +70,12 @@ fn next_twin_name(session: &mut Session<'_>) -> String {
 }
 
 /// Creates and fills a table like that of `state`.
-async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: Recipe) -> Option<()> {
+async fn fill(
+    session: &mut Session<'_>,
+    name: &str,
+    state: State,
+    recipe: TwinRecipe,
+) -> Option<()> {
     if !session.observers.controls.can_read {
         return None;
     }
@@ -161,7 +166,7 @@ pub async fn next_stand_in(
                 let mut items = read_control(session, caller, &copy_name, state, true).await?;
                 items.add(more_items.to_vec(), true);
                 let name = next_twin_name(session);
-                let recipe = Recipe::of(items.items().cloned().collect());
+                let recipe = TwinRecipe::of(items.items().cloned().collect());
                 fill(session, &name, state, recipe).await.map(|()| name)
             }
         };

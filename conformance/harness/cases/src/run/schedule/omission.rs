@@ -8,7 +8,7 @@ use crate::finding::Findings;
 use crate::program::{Action, Program};
 use crate::run::observe::env::Env;
 use crate::run::{CaseResult, TargetLost};
-use crate::verdict::trail::Ending;
+use crate::verdict::trail::RunEnding;
 
 /// How many requests one case may leave out.
 const OMITTED_MAX: usize = 100;
@@ -18,7 +18,7 @@ pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, Targe
     let mut plan = AttemptPlan::default();
     plan.omitted.clone_from(&env.options.omitted);
     let mut first = Box::pin(attempt::run(env, number, plan.clone())).await?;
-    while let Some(Ending::NotRejected {
+    while let Some(RunEnding::NotRejected {
         position,
         can_be_watched,
     }) = &first.trail.ending

@@ -18,7 +18,7 @@ use crate::run::observe::reads::{delete_item, put_item};
 use crate::run::observe::session::Session;
 use crate::transcript::twin::names_table;
 use crate::transcript::writes::writes_items;
-use crate::verdict::trail::Subject;
+use crate::verdict::trail::CheckSubject;
 
 /// How to see whether a deletion has happened.
 struct Deletion {
@@ -146,7 +146,7 @@ async fn look(
 }
 
 fn note(session: &mut Session<'_>, destroyed: Option<String>) {
-    let subject = Subject::Read(Read::default(), Aspect::Aftermath);
+    let subject = CheckSubject::Read(Read::default(), Aspect::Aftermath);
     let finding = destroyed.map(|it| Finding {
         aspect: Aspect::Aftermath,
         ..Finding::new(

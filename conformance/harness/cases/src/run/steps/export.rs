@@ -27,7 +27,7 @@ use crate::run::observe::control::blames;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::story::S3File;
-use crate::transcript::Items;
+use crate::transcript::KnownItems;
 
 /// The default time limit for the export to complete (`within_s`), in seconds.
 pub const EXPORT_WITHIN_S: f64 = 1800.0;
@@ -124,7 +124,7 @@ async fn explain(
     arn: &str,
     document: &Value,
     compared: &ComparedItems,
-    expected: Option<&Items>,
+    expected: Option<&KnownItems>,
 ) -> Vec<Finding> {
     let program = session.env.program;
     // A resumed case no longer knows the exports that it started earlier.
@@ -148,7 +148,9 @@ async fn explain(
         .or_else(|| insight::of_neighbours(document, compared).filter(|_| may_have_foreign_files))
         .or_else(|| insight::of_fixed_scenario(step.note.as_deref(), list, compared, &blames))
         .or_else(|| match expected {
-            Some(Items::Generated(dataset)) => insight::of_generated(dataset, compared, &blames),
+            Some(KnownItems::Generated(dataset)) => {
+                insight::of_generated(dataset, compared, &blames)
+            }
             _ => None,
         });
     blame::findings(session.at.id(), compared, &blames, insight)
@@ -184,14 +186,14 @@ async fn compare_listed_export(
     session: &mut Session<'_>,
     step: &ExportStep,
     document: &Value,
-) -> Result<Vec<(ComparedItems, Option<Items>)>, Stop> {
+) -> Result<Vec<(ComparedItems, Option<KnownItems>)>, Stop> {
     let expected = ListedItems {
         are: session.value(&json!(step.are)).await?,
         contain: session.value(&json!(step.contain)).await?,
         lack: session.value(&json!(step.lack)).await?,
     };
     let items = document.list("items");
-    let listed = expected.expected().cloned().map(Items::Listed);
+    let listed = expected.expected().cloned().map(KnownItems::Listed);
     let mut comparisons = vec![(expected.compare(session.env.program, items), listed)];
     if let Some(changes) = &step.changes {
         let changes = session.value(changes).await?;

@@ -19,7 +19,7 @@ use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
-use crate::transcript::Items;
+use crate::transcript::KnownItems;
 
 pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<(), Stop> {
     let table = session.text(&step.items).await?;
@@ -45,7 +45,7 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
     // A consistent Scan must be correct immediately; an index is eventually consistent.
     let default_s = if index.is_some() { INDEX_WITHIN_S } else { 0.0 };
     let within_s = session.limit(&step.within_s, default_s).await?;
-    let items = Items::Listed(expected.expected().cloned().unwrap_or_default());
+    let items = KnownItems::Listed(expected.expected().cloned().unwrap_or_default());
     if index.is_none() {
         note_expected(session, &table, &items);
     }

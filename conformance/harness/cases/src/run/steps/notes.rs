@@ -8,7 +8,7 @@ use crate::finding::{Finding, Got, RecoveryPath, Wanted};
 use crate::journal::{Fact, Stop, Weight};
 use crate::program::Action;
 use crate::run::observe::session::Session;
-use crate::verdict::trail::Exchange;
+use crate::verdict::trail::TrailExchange;
 
 /// Where the response that starts a job has its ARN.
 const JOB_ARNS: [&str; 2] = [
@@ -21,7 +21,7 @@ pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
     if let Some((request, answer)) = &session.calls.last_exchange
         && session.env.policy().makes_every_check
     {
-        session.note(Fact::Exchange(Exchange::of(request, answer.as_ref())));
+        session.note(Fact::Exchange(TrailExchange::of(request, answer.as_ref())));
     }
     let (wanted, got) = match (outcome, &session.calls.last_exchange) {
         (Ok(()), _) => return session.note_checked(),

@@ -31,7 +31,7 @@ use crate::run::observe::passed_over::judge_passed_over;
 use crate::run::observe::session::Session;
 use crate::run::observe::throttling::load::{is_load, run_load};
 use crate::sync::lock;
-use crate::transcript::evidence::Evidence;
+use crate::transcript::evidence::TableEvidence;
 use crate::transcript::writes::writes_items;
 
 /// Runs the steps. If one ends the case, the cursor still points to it.
@@ -66,7 +66,7 @@ async fn run_and_judge(
     let env = session.env;
     session.at.begin(step);
     if !step.writes_items() {
-        session.note(Evidence::Held);
+        session.note(TableEvidence::Held);
     }
     let description = match step {
         Action::Wait(WaitStep { why: Some(why), .. }) => format!("{} ({why})", session.at.label),

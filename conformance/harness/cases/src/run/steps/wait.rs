@@ -8,12 +8,12 @@ use crate::journal::{Stop, Suspension};
 use crate::margins::{LAG_WAIT_S, NO_LAG_WAIT_S};
 use crate::run::observe::control::before_wait;
 use crate::run::observe::session::Session;
-use crate::transcript::evidence::Evidence;
+use crate::transcript::evidence::TableEvidence;
 use crate::verdict::reason::Prerequisite;
 
 pub async fn run_wait(session: &mut Session<'_>, step: &WaitStep) -> Result<(), Stop> {
     if step.is_for_lag() {
-        session.note(Evidence::LagPassed);
+        session.note(TableEvidence::LagPassed);
     }
     // After a wait, later steps no longer rely on a temporary status such as CREATING.
     session.attempt.transient_status = None;

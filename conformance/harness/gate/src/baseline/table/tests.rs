@@ -7,10 +7,10 @@ fn result(places: &str) -> Checked<(), ()> {
     let mut result = Checked::default();
     for (sign, address) in places.split_whitespace().map(|it| it.split_at(1)) {
         let row = match sign {
-            "?" => Row::ResultSet,
-            "=" => Row::Derived,
-            "." => Row::Field,
-            _ => Row::Item {
+            "?" => BaselineRow::ResultSet,
+            "=" => BaselineRow::Derived,
+            "." => BaselineRow::Field,
+            _ => BaselineRow::Item {
                 depth: 1,
                 damage: match sign {
                     "-" => Damage::Missing,
@@ -59,7 +59,7 @@ fn each_row_decides_by_itself() {
         let standing = now.beside(Some(before), ()).map(|it| it.0);
         let recurs = now.badness_beyond(first, ()) > before.badness_beyond(first, ());
         assert_eq!(
-            [standing == Some(Standing::Worse), recurs],
+            [standing == Some(BaselineStanding::Worse), recurs],
             [is_worse; 2],
             "{baseline} -> {change}"
         );

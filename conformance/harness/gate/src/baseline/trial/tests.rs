@@ -8,7 +8,7 @@ const WRONG: Build = |_, _| 1;
 const WRONG_AT_TIMES: Build = |_, draw| usize::from(draw < 33);
 
 struct Ended {
-    standings: Vec<Standing>,
+    standings: Vec<BaselineStanding>,
     /// The turns of suspects alone, and those of the whole run.
     turn_counts: [usize; 2],
     round_count: usize,
@@ -46,7 +46,7 @@ fn tried(charge: Charge, builds: [Build; 2], suspect_count: usize, seed: u64) ->
 #[test]
 fn steady_regressions_take_one_round_of_six_turns_and_are_all_listed() {
     let ended = tried(Charge::Defect, [RIGHT, WRONG], 500, 0);
-    assert_eq!(ended.standings, [Standing::Worse; 500]);
+    assert_eq!(ended.standings, [BaselineStanding::Worse; 500]);
     assert_eq!((ended.round_count, ended.turn_counts), (1, [6, 0]));
 }
 
@@ -108,7 +108,7 @@ fn a_regression_by_chance_is_worse_and_so_is_a_steady_one_beside_chance() {
     {
         assert_eq!(
             tried(Charge::Grave, pair, 1, seed).standings,
-            [Standing::Worse]
+            [BaselineStanding::Worse]
         );
     }
 }
@@ -117,7 +117,7 @@ fn a_regression_by_chance_is_worse_and_so_is_a_steady_one_beside_chance() {
 fn a_regression_by_chance_in_many_cases_is_proven_on_the_quickest() {
     for seed in 0..20 {
         let ended = tried(Charge::Grave, [RIGHT, WRONG_AT_TIMES], 18, seed);
-        assert!(ended.standings.contains(&Standing::Worse), "{seed}");
+        assert!(ended.standings.contains(&BaselineStanding::Worse), "{seed}");
         assert_eq!(ended.turn_counts[Scope::WholeRun as usize], 0, "{seed}");
         assert!(
             ended.slowest_turn_count <= 11,
@@ -131,16 +131,16 @@ fn a_regression_by_chance_in_many_cases_is_proven_on_the_quickest() {
 fn what_shows_only_in_the_whole_run_is_worse() {
     let worn: Build = |scope, _| usize::from(scope == Scope::WholeRun);
     let ended = tried(Charge::Defect, [RIGHT, worn], 50, 0);
-    assert_eq!(ended.standings, [Standing::Worse; 50]);
+    assert_eq!(ended.standings, [BaselineStanding::Worse; 50]);
     assert_eq!(ended.turn_counts[1], 7);
 }
 
 #[test]
 fn what_never_recurs_is_dropped_only_after_a_whole_run_and_never_if_it_is_grave() {
     for (charge, standing) in [
-        (Charge::Defect, Standing::Unsteady),
-        (Charge::NoVerdict, Standing::Unsteady),
-        (Charge::Grave, Standing::Undecided),
+        (Charge::Defect, BaselineStanding::Unsteady),
+        (Charge::NoVerdict, BaselineStanding::Unsteady),
+        (Charge::Grave, BaselineStanding::Undecided),
     ] {
         let ended = tried(charge, [RIGHT; 2], 3, 0);
         assert_eq!(
@@ -155,14 +155,14 @@ fn what_the_baseline_shows_too_passes_without_a_whole_run() {
     let ended = tried(Charge::Grave, [WRONG; 2], 1, 0);
     assert_eq!(
         (ended.standings, ended.turn_counts[1]),
-        (vec![Standing::Unsteady], 0)
+        (vec![BaselineStanding::Unsteady], 0)
     );
 }
 
 #[test]
 fn slow_is_not_wrong() {
     let ended = tried(Charge::NoVerdict, [RIGHT, WRONG], 2, 0);
-    assert_eq!(ended.standings, [Standing::Undecided; 2]);
+    assert_eq!(ended.standings, [BaselineStanding::Undecided; 2]);
 }
 
 #[test]
@@ -172,7 +172,7 @@ fn a_suspect_that_is_never_judged_again_does_not_pass() {
     while let Some(turn) = trial.next_turns(1, true).pop() {
         trial.note(&(), turn.scope, None);
     }
-    assert_eq!(trial.standing(&()), Some(Standing::Undecided));
+    assert_eq!(trial.standing(&()), Some(BaselineStanding::Undecided));
 }
 
 #[test]

@@ -11,13 +11,15 @@ use lookback_cases::case::Case;
 use lookback_cases::corpus::{self, Source};
 use lookback_cases::run::{Options, Verdict, judge_case};
 use lookback_client::{Answer, Identities, Request, Target};
-use lookback_explore::judge::items::Pair;
+use lookback_explore::judge::items::ServicePair;
 use lookback_explore::judge::items::known::{KnownCauses, Matchers};
 use lookback_explore::judge::items::message::EquivalentMessages;
-use lookback_explore::judge::recovery::Summary;
+use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::Explorer;
 use lookback_explore::search::items::explore;
-use lookback_explore::settings::{CampaignControl, Gate, Plan, Settings as ExploreSettings};
+use lookback_explore::settings::{
+    CampaignControl, FailingCauses, ItemSettings, Settings as ExploreSettings,
+};
 use lookback_in_process::model::Model;
 use lookback_in_process::reference;
 use lookback_reference::Settings;
@@ -172,7 +174,7 @@ async fn assert_recovery_programs_pass(seed: u64, steps: u64) {
     settings.steps = steps;
     settings.keeps_going = true;
     settings.has_small_data = true;
-    let mut summary = Summary::default();
+    let mut summary = RecoverySummary::default();
     let explorer = Explorer::new(Arc::new(service), settings);
     explorer.explore(&mut summary).await;
     let has_passed = summary.findings.is_empty() && summary.not_compared.is_empty();
@@ -181,10 +183,10 @@ async fn assert_recovery_programs_pass(seed: u64, steps: u64) {
 }
 
 async fn assert_item_programs_pass(seed: u64, steps: u64) {
-    let mut gate = Gate::default();
+    let mut gate = FailingCauses::default();
     gate.needs_evidence = true;
     let matchers = Matchers::new(&KnownCauses::default()).unwrap();
-    let pair = Pair {
+    let pair = ServicePair {
         target: Arc::new(service),
         reference: Arc::new(|| Arc::new(Model::new(Settings::default()))),
         permitted: Arc::new(EquivalentMessages::load(&Source::BuiltIn).unwrap()),
@@ -192,7 +194,7 @@ async fn assert_item_programs_pass(seed: u64, steps: u64) {
         prefix: "lb-test".to_owned(),
         tears_down: false,
     };
-    let plan = Plan {
+    let plan = ItemSettings {
         seed,
         steps,
         jobs: 2,

@@ -17,7 +17,7 @@ use tokio::sync::Semaphore;
 use crate::check::Sparing;
 use crate::cli::args::CheckArgs;
 use crate::cli::check::execute::Steering;
-use crate::cli::check::{Check, execute};
+use crate::cli::check::{CheckCommand, execute};
 use crate::cli::progress::Progress;
 
 /// The change or the baseline.
@@ -41,7 +41,7 @@ pub struct Build<'a> {
 impl<'a> Build<'a> {
     pub async fn connect(
         args: CheckArgs,
-        check: &Check<'a>,
+        check: &CheckCommand<'a>,
         incidents: &IncidentLog,
     ) -> Result<Self, CommandError> {
         let setup = args

@@ -74,13 +74,13 @@ impl Throttle {
 
 /// What the calls of one operation in a trial have got.
 #[derive(Clone, Default)]
-struct Tally {
+struct RateTally {
     sent_count: usize,
     throttles: Vec<Throttle>,
     server_errors: Vec<Throttle>,
 }
 
-impl Tally {
+impl RateTally {
     fn add(&mut self, operation: &str, answer: &Answer) {
         self.sent_count += 1;
         if is_limit(answer) {
@@ -132,7 +132,7 @@ pub(crate) async fn run_load(session: &mut Session<'_>, step: &CallStep) -> Resu
     let input = session.value(&step.input).await?;
     // The pacer does not count the calls of this step.
     session.calls.pacer.room = None;
-    let mut load = Load {
+    let mut load = RateLoad {
         waits_in_real_time: session.calls.pacer.runs_alone,
         session,
         input,
@@ -146,7 +146,7 @@ pub(crate) async fn run_load(session: &mut Session<'_>, step: &CallStep) -> Resu
     }
 }
 
-struct Load<'l, 'a> {
+struct RateLoad<'l, 'a> {
     session: &'l mut Session<'a>,
     /// Has the `TableName` of an empty table, and for `$rates` the `BackupArn` of one of its backups.
     input: Value,
@@ -157,7 +157,7 @@ struct Load<'l, 'a> {
     waits_in_real_time: bool,
 }
 
-impl Load<'_, '_> {
+impl RateLoad<'_, '_> {
     async fn judge_rates(&mut self) -> Result<(), Stop> {
         let journal = self.session.env.journal;
         let mut throttle = None;
@@ -229,7 +229,7 @@ impl Load<'_, '_> {
         self.pause(QUIET_S).await?;
         let interval_s = PAUSE_FACTOR / SLICES_PER_SECOND as f64;
         let bystander = (operations.len() > 1).then_some(BYSTANDER.0);
-        let mut tallies = vec![Tally::default(); operations.len()];
+        let mut tallies = vec![RateTally::default(); operations.len()];
         let mut answered: Vec<Moment> = Vec::new();
         for slice in 0..TRIAL_S * SLICES_PER_SECOND {
             let second_before = slice.checked_sub(SLICES_PER_SECOND);
@@ -254,7 +254,7 @@ impl Load<'_, '_> {
             self.wait_until(started, interval_s).await?;
         }
         Ok(most_telling(
-            tallies.into_iter().flat_map(Tally::rejections),
+            tallies.into_iter().flat_map(RateTally::rejections),
         ))
     }
 
@@ -294,8 +294,8 @@ impl Load<'_, '_> {
         }
         let request = Request::of(BURST_OPERATION, &self.input);
         let started = Moment::now(env).await?;
-        let mut early = Tally::default();
-        let mut late = Tally::default();
+        let mut early = RateTally::default();
+        let mut late = RateTally::default();
         for number in 0..BURST_S * rate {
             for (operation, answer) in self.send_together(&[BURST_OPERATION]).await? {
                 self.session.check_supported(&request, &answer)?;

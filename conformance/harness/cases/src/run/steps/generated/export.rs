@@ -7,13 +7,13 @@ use crate::journal::Stop;
 use crate::judge::allowed_versions::AllowedVersions;
 use crate::judge::export::{ExportCheck, ExportPeriod};
 use crate::run::observe::session::Session;
-use crate::transcript::Items;
+use crate::transcript::KnownItems;
 
 /// Builds the check for an `export` step, and says what the table held; `None` unless the step refers to generated data.
 pub async fn export_check(
     session: &mut Session<'_>,
     step: &ExportStep,
-) -> Result<Option<(ExportCheck, Items)>, Stop> {
+) -> Result<Option<(ExportCheck, KnownItems)>, Stop> {
     let [items, changes] =
         [&step.are, &step.changes].map(|list| data_reference(list.as_ref()?.as_array()));
     let (mut period, mut allowed_versions) = (None, AllowedVersions::default());
@@ -43,5 +43,5 @@ pub async fn export_check(
         return Ok(None);
     }
     let check = ExportCheck::new(dataset.schema(), contents, period, allowed_versions);
-    Ok(Some((check, Items::Generated(dataset))))
+    Ok(Some((check, KnownItems::Generated(dataset))))
 }

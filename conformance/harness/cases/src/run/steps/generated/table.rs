@@ -23,14 +23,14 @@ use crate::finding::{Blamed, Place};
 use crate::journal::{Fact, Stop};
 use crate::json::Json;
 use crate::judge::allowed_versions::AllowedVersions;
-use crate::judge::generated::Comparison;
+use crate::judge::generated::ReadComparison;
 use crate::judge::insight;
 use crate::judge::wrong::{ComparedItems, Wrong};
 use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
 use crate::run::steps::table::wait_for_table_status;
-use crate::transcript::Items;
+use crate::transcript::KnownItems;
 use crate::verdict::trail;
 
 /// Compares a table with a dataset. A global index has `index_within_s` to catch up (CONSISTENCY-008); every other read must
@@ -50,7 +50,7 @@ pub async fn check_table(
         // and all further reads have to agree with it.
         let mut allowed_versions =
             AllowedVersions::between(&dataset_of(session, oldest)?, &dataset);
-        let mut first_scan = Comparison::new(schema, []);
+        let mut first_scan = ReadComparison::new(schema, []);
         first_scan.collected = Some(Vec::new());
         View::of(table, schema, &contents)
             .read_pages(session, "Scan", json!({}), &mut first_scan)
@@ -60,7 +60,7 @@ pub async fn check_table(
         }
         allowed_versions.accept_legal_absences(&mut contents);
     }
-    let items = Items::Generated(dataset.clone());
+    let items = KnownItems::Generated(dataset.clone());
     note_expected(session, table, &items);
     let mut blamed = Vec::new();
     for compared in wrong_ones(View::of(table, schema, &contents).scan(session).await?) {
@@ -125,7 +125,7 @@ async fn read_again(
     let found = view.look(session, contents, look, index_within_s).await?;
     for compared in &found {
         if let Place::Read(read) = &compared.place {
-            let subject = trail::Subject::of_read(read, compared.aspect);
+            let subject = trail::CheckSubject::of_read(read, compared.aspect);
             session.note(Fact::Checked(subject, wrong_keys.clone()));
         }
     }

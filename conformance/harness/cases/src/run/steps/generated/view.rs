@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::finding::{Aspect, Got, Mismatch, Read, ReadBy, Wanted};
 use crate::journal::Stop;
 use crate::json::Json;
-use crate::judge::generated::{Comparison, format_brief, key_json};
+use crate::judge::generated::{ReadComparison, format_brief, key_json};
 use crate::judge::wrong::{ComparedItems, Wrong};
 use crate::run::Answer;
 use crate::run::observe::control::BATCH_KEYS_MAX;
@@ -85,7 +85,7 @@ impl<'a> View<'a> {
     }
 
     pub async fn scan(&self, session: &mut Session<'_>) -> Comparisons {
-        let mut comparison = Comparison::new(self.schema, self.items.iter().copied());
+        let mut comparison = ReadComparison::new(self.schema, self.items.iter().copied());
         self.read_pages(session, "Scan", json!({}), &mut comparison)
             .await?;
         Ok(vec![comparison.finish(self.read(ReadBy::Scan))])
@@ -96,7 +96,7 @@ impl<'a> View<'a> {
         if self.items.len() > SAMPLE_MAX {
             return Ok(Vec::new());
         }
-        let mut comparison = Comparison::new(self.schema, self.items.iter().copied());
+        let mut comparison = ReadComparison::new(self.schema, self.items.iter().copied());
         for segment in 0..2 {
             let input =
                 json!({ "Segment": segment, "TotalSegments": 2, "Limit": SMALL_PAGE_ITEMS });
@@ -124,14 +124,14 @@ impl<'a> View<'a> {
             "ExpressionAttributeNames": { "#h": hash },
             "ExpressionAttributeValues": { ":h": partition.value() },
         });
-        let mut comparison = Comparison::new(self.schema, items.iter().copied());
+        let mut comparison = ReadComparison::new(self.schema, items.iter().copied());
         self.read_pages(session, "Query", input, &mut comparison)
             .await?;
         let [forwards, backwards] = match self.selects_all {
             true => [Aspect::AllAttributes, Aspect::AllAttributesBackwards],
             false => [Aspect::Plain, Aspect::Backwards],
         };
-        let finished = |comparison: Comparison<'_>, aspect| ComparedItems {
+        let finished = |comparison: ReadComparison<'_>, aspect| ComparedItems {
             aspect,
             ..comparison.finish(self.read(ReadBy::Query))
         };
@@ -154,7 +154,7 @@ impl<'a> View<'a> {
             "ScanIndexForward": false,
             "Limit": items.len() / 2 + 1,
         });
-        let mut comparison = Comparison::new(self.schema, items);
+        let mut comparison = ReadComparison::new(self.schema, items);
         self.read_pages(session, "Query", input, &mut comparison)
             .await?;
         comparisons.push(finished(comparison, backwards));
@@ -166,7 +166,7 @@ impl<'a> View<'a> {
         let stride = contents.written_since(0).count() / SAMPLE_MAX + 1;
         let sample: Vec<_> = contents.written_since(0).step_by(stride).collect();
         let present = |(key, item): &(_, Option<_>)| Some((*key, (*item)?));
-        let mut batched = Comparison::new(self.schema, sample.iter().filter_map(present));
+        let mut batched = ReadComparison::new(self.schema, sample.iter().filter_map(present));
         for chunk in sample.chunks(BATCH_KEYS_MAX) {
             let keys = Vec::from_iter(chunk.iter().map(|(key, _)| key_json(self.schema, key)));
             let on_item = |it: &Value| drop(batched.add(it));
@@ -179,7 +179,7 @@ impl<'a> View<'a> {
             .step_by(sample.len() / SINGLE_KEYS + 1)
             .collect();
         let mut single =
-            Comparison::new(self.schema, single_keys.iter().copied().filter_map(present));
+            ReadComparison::new(self.schema, single_keys.iter().copied().filter_map(present));
         for (key, _) in single_keys {
             let request = get_item(self.table, &key_json(self.schema, key));
             single.note_request(request.clone(), [*key]);
@@ -266,7 +266,7 @@ impl<'a> View<'a> {
         session: &mut Session<'_>,
         operation: &str,
         mut input: Value,
-        comparison: &mut Comparison<'_>,
+        comparison: &mut ReadComparison<'_>,
     ) -> Result<(), Stop> {
         input.set("TableName", self.table);
         if let Some(index) = self.index {
@@ -331,7 +331,11 @@ impl<'a> View<'a> {
 }
 
 /// Whether the read succeeded. An error is counted as a mismatch and aborts the comparison.
-fn succeeded_or_abort(answer: &Answer, operation: &str, comparison: &mut Comparison<'_>) -> bool {
+fn succeeded_or_abort(
+    answer: &Answer,
+    operation: &str,
+    comparison: &mut ReadComparison<'_>,
+) -> bool {
     if !answer.is_ok() {
         comparison.abort(Wanted::Success(operation.to_owned()), answer.into());
     }

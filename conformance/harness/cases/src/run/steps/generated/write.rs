@@ -22,7 +22,7 @@ use crate::run::observe::control::note_expected;
 use crate::run::observe::session::Session;
 use crate::run::steps::files::into_answer;
 use crate::stored::recording::Added;
-use crate::transcript::Items;
+use crate::transcript::KnownItems;
 
 pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Result<(), Stop> {
     let input: WriteInput = resolve(session, &json!(step.input)).await?;
@@ -32,7 +32,11 @@ pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Resu
         Some(Some(at_s)) => Activity::PutExpiring(at_s as u64),
         Some(None) => return Err(invalid_case(session, "`expiring_at` is not a number")),
     };
-    note_expected(session, &input.table, &Items::Generated(dataset.clone()));
+    note_expected(
+        session,
+        &input.table,
+        &KnownItems::Generated(dataset.clone()),
+    );
     let table = match activity {
         Activity::ByArn => arn_of_table(session, &input.table).await?,
         _ => input.table,
