@@ -22,7 +22,7 @@ pub const POLICY_KEY: &str = "?policy";
 pub struct PutStep {
     /// The object's key.
     ///
-    /// The key `?policy` sets the bucket's policy, and the case is not shown if S3 rejects that.
+    /// The key `?policy` sets the bucket's policy. If S3 rejects that, the case is unsupported.
     pub put: String,
     /// The bucket's name.
     pub bucket: String,
@@ -106,8 +106,9 @@ pub struct ExportStep {
     pub export: String,
     /// The export must hold exactly these items: a list, or a variable that holds one.
     ///
-    /// `$data` also takes `or_since`, and `having`, an attribute that selects the items. The `items`, `records` and
-    /// `lines` of the body then stay empty.
+    /// `{"$data": DATASET}` stands for the items of a dataset. The `items`, `records` and `lines` of the body then stay empty.
+    /// Beside it, `having` names an attribute that selects the items, and `or_since` an earlier dataset: each item may be as it
+    /// was at any time since then.
     pub are: Option<Value>,
     /// Partial items: for each, some item must have at least its attributes.
     pub contain: Option<Value>,
@@ -116,7 +117,7 @@ pub struct ExportStep {
     /// The export must hold exactly these records, `{"keys", "old", "new"}`: a list, or a variable that holds one. Records
     /// whose old and new images are equal are ignored.
     ///
-    /// `$data` also takes `new_image_only`, and `since`, the dataset at the start of the period.
+    /// Beside `{"$data": DATASET}`, `since` names the dataset at the start of the period, and `new_image_only` leaves out the old images.
     pub changes: Option<Value>,
     /// What the export must look like: `body` has these fields, in which anything missing is null.
     ///
@@ -130,9 +131,10 @@ pub struct ExportStep {
     ///   text.
     /// - `times`: the times of `summary`, in seconds;
     /// - `sums`: the item counts `{"described", "summary", "files", "data"}`.
-    /// - `encryption`: the files' distinct values of `x-amz-server-side-encryption`, with null for none. The case is not shown
+    /// - `encryption`: the files' distinct values of `x-amz-server-side-encryption`, with null for none. The case is unsupported
     ///   if S3 never reports that header.
-    /// - `wrong`: lists of contradictions, `{"checksums", "md5s", "etags", "counts", "lines"}`.
+    /// - `wrong`: lists, which are empty for a sound export. `checksums` has the manifests whose checksum file is missing or
+    ///   wrong; `md5s`, `etags` and `counts` the data files that differ from their manifest; `lines` what cannot be read.
     pub expect: Option<Expectation>,
     /// Name -> JSON pointer into the `body` of `expect`.
     #[serde(default)]

@@ -37,6 +37,8 @@ pub enum StepKind {
 }
 
 impl StepId {
+    /// The position of a finding that timing may move from one step to another.
+    pub const AT_ANY_STEP: &str = "steps/*";
     /// The position of a finding about an operation that is throttled only beside others.
     pub const BESIDE_OTHER_OPERATIONS: &str = "steps/together";
 

@@ -1,4 +1,5 @@
-//! The section `changes` of the table: the response to UpdateTable or DeleteTable may show a setting as it was before, or as it will be.
+//! The response to UpdateTable or DeleteTable may show a setting as it was before, or as it will be. The section `changes` of
+//! `corpus/api/fields.txt`, which is loaded as `TABLE`, lists those settings.
 //!
 //! The model's response is first made to agree with the service's wherever that shows such a state. Whatever still differs is wrong,
 //! and is compared like any other description of a table.
@@ -13,6 +14,9 @@ use crate::json::{Json, elements};
 
 /// What a setting or an index says while it changes, for as long as the service likes.
 const STATUSES_OF_CHANGE: [&str; 5] = ["CREATING", "UPDATING", "DELETING", "ENABLING", "DISABLING"];
+const DEFAULT_TABLE_CLASS: &str = "STANDARD";
+/// What OnDemandThroughput says in place of a maximum.
+const NO_THROUGHPUT_LIMIT: i64 = -1;
 
 /// The model's descriptions of a table before a change, and once that is over. Null if the table does not exist.
 #[derive(Clone, Copy, Debug)]
@@ -59,13 +63,17 @@ pub fn expect_nearest_state(
     }
 }
 
-/// `shown`, with an allowed value in place of each part that has none. `None` is an absent value, and an element of a list has no `name`.
+/// The value to expect for the member `name`: what the service has `shown`, with each part that is not `allowed` replaced by one that is.
+///
+/// `None` stands for an absent member, in the arguments and in the result. An element of a list has an empty `name`.
 fn nearest(name: &str, allowed: &[Option<&Value>], shown: Option<&Value>) -> Option<Value> {
     let present = Vec::from_iter(allowed.iter().flatten().copied());
     let may_be_absent = present.len() < allowed.len();
     let Some(shown) = shown.filter(|it| !it.is_null()) else {
-        let demanded = present.first().filter(|_| !may_be_absent);
-        return demanded.copied().cloned();
+        if may_be_absent {
+            return None;
+        }
+        return present.first().copied().cloned();
     };
     // The model has already finished an earlier deletion of this index.
     let is_leaving = present.is_empty() && shown.is("IndexStatus", "DELETING");
@@ -128,7 +136,8 @@ fn is_equal(one: &Value, other: &Value) -> bool {
     one == other || (one.is_number() && one.as_f64() == other.as_f64())
 }
 
-/// Whether a value is the status of a change, or a setting with such a status. That may still show an earlier change (record 20.14).
+/// Whether a value is a status such as UPDATING, or a setting with such a status. It is always allowed, because DynamoDB may still be
+/// busy with an earlier change of that setting (record 20.14).
 fn is_changing(name: &str, value: &Value) -> bool {
     let status = match name.ends_with("Status") {
         true => value,
@@ -142,13 +151,15 @@ pub(crate) fn says_nothing(name: &str, value: &Value) -> bool {
     let is_off = |it: &Value| *it == false || it == "DISABLED";
     match value {
         _ if name.is_empty() => false,
+        // The other fields of a setting that is switched off have no effect.
         Value::Object(fields) => {
             fields.values().any(is_off) || fields.iter().all(|(name, it)| says_nothing(name, it))
         }
         Value::Array(list) => list.is_empty(),
-        Value::String(text) => ["", "STANDARD"].contains(&&**text),
+        Value::String(text) => text.is_empty() || text == DEFAULT_TABLE_CLASS,
         Value::Number(number) => {
-            number.as_i64() == Some(-1) || (name.ends_with("CapacityUnits") && *value == 0)
+            number.as_i64() == Some(NO_THROUGHPUT_LIMIT)
+                || (name.ends_with("CapacityUnits") && *value == 0)
         }
         other => other.is_null() || is_off(other),
     }

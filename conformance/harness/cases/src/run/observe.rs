@@ -1,12 +1,16 @@
 //! Sends the requests of a running case, and observes the service.
 //!
-//! [`session`] is the state of the case, in parts: its [`mod@env`], its [`cursor`], its [`variables`], its [`resources`], its
-//! [`calls`] and its [`observers`].
-//! [`send`], [`reads`] and [`poll`] make its requests, and allow for [`propagation`], [`real_time`],
-//! [`overtime`], [`stuck`] jobs, [`filling`] indexes, [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] and [`twins`] gather the evidence that blame
-//! needs. [`detour`], [`lacks`] and [`omitted_indexes`] get past what the service does not offer. [`meanwhile`] is a second client,
-//! [`faults`] injects those of steps, [`passed_over`] judges what a poll has not waited for, and [`printed`] keeps the output of a
-//! failing step.
+//! The steps of a case, in `run::steps`, use these modules. The first line of each says what it does.
+//!
+//! | purpose | modules |
+//! | --- | --- |
+//! | keep the state of the case | [`session`], and its parts [`mod@env`], [`cursor`], [`variables`], [`resources`], [`calls`], [`observers`] |
+//! | send requests | [`send`], [`reads`], [`poll`], [`meanwhile`], [`faults`] |
+//! | allow for what a correct service may do | [`propagation`], [`real_time`], [`overtime`], [`filling`], [`transient`], [`throttling`], [`short_page`] |
+//! | find defects that no step expects | [`relations`], [`refusals`], [`passed_over`], [`stuck`] |
+//! | gather the evidence for blame and for the story | [`control`], [`twins`], [`scratch_model`], [`assembled`], [`printed`] |
+//! | get past what the service does not offer | [`detour`], [`lacks`], [`omitted_indexes`] |
+//! | learn the service's account and time | [`identity`], [`service_clock`] |
 
 pub(super) mod assembled;
 mod calls;

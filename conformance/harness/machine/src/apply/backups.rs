@@ -1,4 +1,7 @@
 //! Appends the steps that create, poll and delete on-demand backups. Called from `Machine::apply` and `jobs`.
+//!
+//! The machine does not know how long a step takes, so its clock is a range, whose earliest time is `s_min`. `may_take` widens that range
+//! by what a correct service may need for a step. The time-out of the step itself may be longer, because slow is not wrong.
 
 use lookback_cases::case::Expectation;
 use lookback_cases::program::Call;
@@ -19,6 +22,8 @@ const BUSY_ERRORS: [&str; 3] = [
 ];
 /// The retry timeout for those errors: long enough for two restores, and within the limit for one step on AWS.
 const BUSY_S_MAX: i64 = 7_200;
+/// How long the name of a deleted table may stay taken, with the same margin as every other minute.
+const NAME_TAKEN_S: i64 = BAND_S;
 /// The names of backups need not be unique, so this many in a row share one.
 const BACKUPS_PER_NAME: usize = 3;
 
@@ -37,7 +42,7 @@ impl Machine {
     pub fn retried_as_restore(&mut self, request: Call, name: Option<Name>) -> Call {
         let namesakes = self.state.tables.iter().filter(|it| Some(it.name) == name);
         let deleted_s = namesakes.filter_map(|table| table.deleted_s).max();
-        if self.state.remaining_s(deleted_s, BAND_S) == 0 {
+        if self.state.remaining_s(deleted_s, NAME_TAKEN_S) == 0 {
             return self.retried_while_busy(request);
         }
         let mut errors = vec!["TableAlreadyExistsException"];
@@ -55,6 +60,7 @@ impl Machine {
         let number = self.state.backups.len();
         let now = self.state.now;
         self.state.backups.push(Backup {
+            // Each item may be as it was up to `BAND_S` before or after the request.
             snapshot: self.state.snapshot(name, now.s_min, BAND_S),
             shape: self.state.existing(name).shape.clone(),
             created: now,

@@ -1,4 +1,7 @@
-//! A loss is firm whatever its clause, and an unknown member is weak whatever its clause.
+//! Tests the *weight* of a failure: a firm one fails the run, and a weak one is only reported.
+//!
+//! It usually follows the evidence for the case's clause. But the loss of an item, a table or a backup is firm even on a single source,
+//! and a member that the API does not have is weak even under a documented clause.
 
 use serde_json::{Value, json};
 
@@ -6,6 +9,7 @@ use crate::corpus::Strength;
 use crate::finding::{Finding, Got, Place, Reply, StepId, StepKind, Wanted};
 use crate::knowledge::{RowRuling, Strictness, Weight};
 
+/// A clause that only one source has observed.
 const SINGLE_SOURCE: &str = "BACKUP-DELETE-007";
 
 fn at_call(operation: &str, mut findings: Vec<Finding>) -> Vec<Finding> {
@@ -59,6 +63,7 @@ fn a_loss_is_firm_on_a_single_source() {
         let found = weight(&findings, SINGLE_SOURCE, Strength::ObservedByOne);
         assert_eq!(found, Weight::Firm, "{findings:?}");
     }
+    // The first two are no losses. The clauses of the others are themselves about whether something is listed, or exists yet.
     for (findings, clause) in [
         (listed(json!([{ "BackupArn": "a" }, {}])), SINGLE_SOURCE),
         (
@@ -93,6 +98,7 @@ fn an_unknown_member_is_weak_and_a_known_one_is_not() {
     assert_eq!(RowRuling::UnknownMember.weight(), Weight::Weak);
 }
 
+/// Beside expectations or a baseline, a weak difference that is new fails. One that a stated doubt allows never does.
 #[test]
 fn only_a_weak_difference_fails_because_it_is_new() {
     let strictness = Strictness {

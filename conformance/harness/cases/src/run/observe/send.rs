@@ -175,7 +175,7 @@ impl Session<'_> {
                 && let Some(throttle) = self.calls.pacer.note(self.env, request, &answer)
             {
                 // Which call is throttled depends on timing, and known failures must be the same in every run.
-                let step = StepId::of_any_call("steps/*", &request.operation);
+                let step = StepId::of_any_call(StepId::AT_ANY_STEP, &request.operation);
                 self.record_mismatch(self.findings(vec![throttle]).in_step(&step));
             }
             if answer.is_ok() || expected(&answer) {

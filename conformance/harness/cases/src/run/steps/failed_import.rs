@@ -1,11 +1,13 @@
-//! A table that is missing or lacks items because its import has FAILED is explained by that import, unless it had to fail.
+//! If a step finds a table missing or short of items, and the import that made the table has FAILED, adds the import's error to the finding.
+//!
+//! An import that the case expects to fail explains nothing.
 
 use lookback_client::{Caller, Request, shortened};
 use serde_json::{Value, json};
 
 use crate::finding::{Findings, Insight};
 use crate::json::Json;
-use crate::program::Action;
+use crate::program::{Action, Call};
 use crate::run::observe::session::Session;
 
 const REASON_CHARS_MAX: usize = 400;
@@ -16,24 +18,28 @@ pub async fn explain_by_import(session: &mut Session<'_>, step: &Action, finding
         Action::Items(step) => &step.items,
         _ => return,
     };
-    if let Some(first) = findings.0.first_mut()
-        && session.at.missing_variable.is_none()
-    {
-        let was = session.step_aside(Caller::Own);
-        let why = failure_of_import(session, table).await;
-        session.step_back(was);
-        if let Some([code, message]) = why {
-            let of_items = first.insight.take().map(Box::new);
-            first.insight = Some(Insight::FailedImport {
-                code,
-                message,
-                of_items,
-            });
-        }
+    let Some(first) = findings.0.first_mut() else {
+        return;
+    };
+    // The step has failed before it could look at its table.
+    if session.at.missing_variable.is_some() {
+        return;
+    }
+    // The request for the import's description is Lookback's own, and must not count as the step's last request.
+    let before = session.step_aside(Caller::Own);
+    let failure = failure_of_import(session, table).await;
+    session.step_back(before);
+    if let Some([code, message]) = failure {
+        let of_items = first.insight.take().map(Box::new);
+        first.insight = Some(Insight::FailedImport {
+            code,
+            message,
+            of_items,
+        });
     }
 }
 
-/// The code and the message.
+/// The code and the message of the import that made `table`, if it has failed unexpectedly.
 async fn failure_of_import(session: &mut Session<'_>, table: &str) -> Option<[String; 2]> {
     let table = session.text(table).await.ok()?;
     let transcript = session.transcript()?;
@@ -42,24 +48,33 @@ async fn failure_of_import(session: &mut Session<'_>, table: &str) -> Option<[St
     let request = Request::of("DescribeImport", &input);
     let answer = session.send(request).await.ok()?;
     let description = answer.at("/ImportTableDescription")?;
-    let text = |field| description.text(field);
-    let why = ["FailureCode", "FailureMessage"]
-        .map(|it| shortened(text(it).unwrap_or_default(), REASON_CHARS_MAX));
-    let has_failed = text("ImportStatus") == Some("FAILED");
-    (has_failed && !expects_failure(session, &input, text("FailureCode"))).then_some(why)
-}
-
-/// Whether a step demands FAILED, with this code if it names one, of the import that `input` describes.
-fn expects_failure(session: &Session<'_>, input: &Value, code: Option<&str>) -> bool {
-    session.env.program.calls().any(|call| {
-        let bodies = call.expect.iter().chain(&call.until);
-        let mut patterns = bodies.filter_map(|it| it.body.as_ref()?.get("ImportTableDescription"));
-        patterns.any(|pattern| {
-            let codes = pattern.text("FailureCode").zip(code);
-            pattern.is("ImportStatus", "FAILED") && codes.is_none_or(|(wanted, got)| wanted == got)
-        }) && session
+    if !description.is("ImportStatus", "FAILED") {
+        return None;
+    }
+    let code = description.text("FailureCode");
+    let is_about_import = |call: &Call| {
+        session
             .bindings
             .value(&call.input)
-            .is_ok_and(|it| it == *input)
-    })
+            .is_ok_and(|it| it == input)
+    };
+    let mut calls = session.env.program.calls();
+    if calls.any(|call| expects_failure(call, code) && is_about_import(call)) {
+        return None;
+    }
+    let texts = [code, description.text("FailureMessage")];
+    Some(texts.map(|it| shortened(it.unwrap_or_default(), REASON_CHARS_MAX)))
+}
+
+/// Whether a call expects an import to be FAILED, and does not demand another code than this one.
+fn expects_failure(call: &Call, code: Option<&str>) -> bool {
+    let is_of_failure = |pattern: &Value| {
+        let wanted_code = pattern.text("FailureCode");
+        let allows_code = wanted_code.is_none() || code.is_none() || wanted_code == code;
+        pattern.is("ImportStatus", "FAILED") && allows_code
+    };
+    let expectations = call.expect.iter().chain(&call.until);
+    let mut patterns =
+        expectations.filter_map(|it| it.body.as_ref()?.get("ImportTableDescription"));
+    patterns.any(is_of_failure)
 }

@@ -36,12 +36,14 @@ const LIMITED: [&str; 6] = [
 ];
 /// It has no documented rate, and is only sent beside them: a service may count every request towards one limit.
 const BYSTANDER: (&str, usize) = ("GetItem", 10);
-/// A token bucket starts full, so only time shows that it is refilled too slowly. This long a trial shows four fifths of the rate.
+/// A limiter's bucket starts with a second's calls, so only time shows that it is refilled too slowly. Over five seconds, one that
+/// refills at less than four fifths of the documented rate runs empty.
 const TRIAL_S: usize = 5;
 const SLICES_PER_SECOND: usize = 5;
 /// How much longer each pause is than the rate requires, for services with a coarse clock.
 const PAUSE_FACTOR: f64 = 1.02;
-/// The calls of a burst, in seconds of the documented rate. They are too many for a bucket if they take at most half that time.
+/// A burst has as many calls as the documented rate allows in this many seconds. It clearly exceeds that rate only if it is over in
+/// half that time.
 const BURST_S: usize = 6;
 const BURST_OPERATION: &str = "ListBackups";
 
@@ -130,7 +132,7 @@ pub(crate) fn is_load(step: &CallStep) -> bool {
 /// Runs either step. Its calls depend on timing, so a recording has only its result.
 pub(crate) async fn run_load(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
     let input = session.value(&step.input).await?;
-    // The pacer does not count the calls of this step.
+    // The pacer does not count the calls of this step, so tell it that it no longer knows how many may follow without a pause.
     session.calls.pacer.room = None;
     let mut load = RateLoad {
         waits_in_real_time: session.calls.pacer.runs_alone,
@@ -194,7 +196,7 @@ impl RateLoad<'_, '_> {
             let circumstance = "only while other operations are called at their own rates";
             (StepId::BESIDE_OTHER_OPERATIONS, circumstance)
         } else {
-            ("steps/*", "although no second had more calls")
+            (StepId::AT_ANY_STEP, "although no second had more calls")
         };
         let got = format!("{}, {circumstance}", throttle.response);
         session.calls.last_exchange = None;
@@ -203,7 +205,8 @@ impl RateLoad<'_, '_> {
         session.record_mismatch(findings.in_step(&step));
     }
 
-    /// Deletes the backups of the trials on a movable clock. The clean-up would keep to the rate of DeleteBackup in real time.
+    /// Deletes the backups of the trials on a movable clock. The clean-up at the end of the case would take far longer, because
+    /// it keeps to the rate of DeleteBackup in real time.
     async fn delete_backups(&mut self) -> Result<(), Stop> {
         let calls = vec!["DeleteBackup"; rate_of("DeleteBackup")];
         self.waits_in_real_time = false;
@@ -266,9 +269,11 @@ impl RateLoad<'_, '_> {
         if !env.journal.is_replay() {
             burst = self.burst().await?;
         }
-        if env
+        // A replay takes these from its recording, which has a throttle only after this flag.
+        let has_early_throttle = env
             .journal
-            .flag("has_early_throttle", burst.early_throttle.is_some())
+            .flag("has_early_throttle", burst.early_throttle.is_some());
+        if has_early_throttle
             && let Some(throttle) = env.journal.input("throttle", burst.early_throttle)
         {
             self.judge(throttle);
@@ -285,7 +290,7 @@ impl RateLoad<'_, '_> {
         }
     }
 
-    /// One call at a time keeps to one connection, for which alone DynamoDB was recorded to enforce the limit.
+    /// Sends one call at a time, so that all use one connection. DynamoDB was recorded to enforce the limit only within a connection.
     async fn burst(&mut self) -> Result<Burst, Stop> {
         let env = self.session.env;
         let rate = rate_of(BURST_OPERATION);
