@@ -22,7 +22,7 @@ const STAGES: [&[&str]; 11] = [
     &["blame", "journal"],
     &["baseline", "expectations", "stored/expectations"],
     &["recording", "resume", "stored/recording", "stored/resume"],
-    &["fields", "run"],
+    &["fields", "run", "stale"],
     &["aws"],
     &[
         "recording/analysis",
