@@ -58,7 +58,7 @@ pub use {
     pytest::test_of_whole_case,
     reproduction::{Reproduction, ShrinkEnding},
     sequence::case_text,
-    shrink::{Limits, NotReproduced, reproduce},
+    shrink::{Limits, NotReproduced, TEST_RUNS_MIN, reproduce},
     symptom::TrackedFailure,
     title::request::Trigger,
 };

@@ -41,6 +41,7 @@ use crate::sequence::Sequence;
 use crate::symptom::TrackedFailure;
 use crate::{echo, literal, sequel, timing};
 use chance::Rate;
+pub use chance::TEST_RUNS_MIN;
 use service::Likeness;
 pub use service::ServiceUnderTest;
 

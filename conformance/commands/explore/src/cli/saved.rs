@@ -175,7 +175,9 @@ impl FailingCause {
                 story.is_repetition = true;
             }
             SaveOutcome::NotShrunk { why } => story.fact("no test", why),
-            SaveOutcome::NotReproduced => story.fact("flaky", "its program did not show it again"),
+            SaveOutcome::NotReproduced => {
+                story.fact("no case", "its program did not show it again")
+            }
             SaveOutcome::Other => story.fact("seen", "while another failure was shrunk"),
         }
     }

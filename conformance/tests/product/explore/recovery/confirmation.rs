@@ -76,6 +76,8 @@ async fn a_wrong_response_that_does_not_repeat_fails_as_flaky() {
         "{}",
         run.recovery
     );
+    let case = saved_case(rejects_once, run, |_| true).await;
+    assert_eq!(case.source["found"]["runs"], 20, "{}", case.source);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,14 +1,14 @@
 //! The second stage of `Saver`: shrinks one finding by running smaller versions of its case on the service.
 //!
 //! It starts from the finding's *whole* case, the one that has not been shrunk yet. The search may have saved that as a *draft* in
-//! [`Drafts`]; otherwise it is made now. An [`FailingProgram`] is such a case with all that is needed to save it.
+//! [`Drafts`]; otherwise it is made now. A [`FailingProgram`] is such a case with all that is needed to save it.
 //!
 //! [`reproduce`] shrinks the case, whether it comes from a recovery program or from an item program. There is one exception: if no case
 //! can assert the difference that an item program has found, the item program itself is shrunk.
 
 use lookback_cases::program::{Circumstances, DAY_S, Program};
 use lookback_cases::run::{CaseResult, Verdict};
-use lookback_reproduce::{NotReproduced, Reproduction, reproduce};
+use lookback_reproduce::{NotReproduced, Reproduction, TEST_RUNS_MIN, reproduce};
 
 use super::selection::UnshrunkFinding;
 use crate::judge::items::ServicePair;
@@ -29,8 +29,8 @@ pub(super) enum Shrinking {
     Failed {
         entry: Box<FailingProgram>,
         why: NotReproduced,
-        /// Whether the whole case still shows a defect of the service.
-        still_fails: bool,
+        /// Whether the whole case shows a defect of the service, at least sometimes.
+        shows_defect: bool,
     },
     /// No case can assert this difference, for example because the service of `--against`, and not the model, gave the expected response.
     /// The shrunk item program is saved as a case that only records the responses.
@@ -122,7 +122,7 @@ impl FindingShrinker<'_> {
         tries_max: u32,
     ) -> Option<Shrinking> {
         let case = entry.case_for_shrinker()?;
-        let entry = Box::new(entry);
+        let mut entry = Box::new(entry);
         let circumstances = &entry.program.circumstances;
         // The failure needs other programs to have run on its process. The shrinker's earlier tries would take their place, so each
         // try would need a new process.
@@ -130,7 +130,7 @@ impl FindingShrinker<'_> {
             return Some(Shrinking::Failed {
                 entry,
                 why: NotReproduced::NeedsCompany,
-                still_fails: true,
+                shows_defect: true,
             });
         }
         let time_of_day_s = circumstances.time_of_day_s;
@@ -140,11 +140,11 @@ impl FindingShrinker<'_> {
         let mut shrunk = match Box::pin(reproduce(&case, &entry.failure, limits, service)).await {
             Ok(shrunk) => Box::new(shrunk),
             Err(why) => {
-                let still_fails = self.still_fails(candidate, &entry, &why).await;
+                let shows_defect = self.shows_defect(candidate, &mut entry, &why).await;
                 return Some(Shrinking::Failed {
                     entry,
                     why,
-                    still_fails,
+                    shows_defect,
                 });
             }
         };
@@ -163,7 +163,7 @@ impl FindingShrinker<'_> {
             return Some(Shrinking::Failed {
                 entry,
                 why: NotReproduced::ByService,
-                still_fails: true,
+                shows_defect: true,
             });
         }
         shrunk.needs_time_of_day = !shrunk.is_flaky && self.passes_at_other_time(program).await;
@@ -177,12 +177,12 @@ impl FindingShrinker<'_> {
         }
     }
 
-    /// Whether the whole case of an entry that could not be shrunk still passes on the model and fails on the service. Returns true if
-    /// that cannot be checked.
-    async fn still_fails(
+    /// Whether the whole case of an entry that could not be shrunk passes on the model. If it now passes on the service too, its
+    /// failure stands, and the entry is marked as flaky.
+    async fn shows_defect(
         &self,
         candidate: UnshrunkFinding<'_>,
-        entry: &FailingProgram,
+        entry: &mut FailingProgram,
         why: &NotReproduced,
     ) -> bool {
         if matches!(why, NotReproduced::ByModel) {
@@ -196,7 +196,10 @@ impl FindingShrinker<'_> {
             return true;
         }
         let result = self.run(candidate, entry.program.clone()).await;
-        result.is_none_or(|it| it.failure.is_some())
+        if result.is_some_and(|it| it.failure.is_none()) {
+            entry.found.runs = Some(TEST_RUNS_MIN);
+        }
+        true
     }
 
     /// Whether a case that fails at its own time of day passes half a day later.

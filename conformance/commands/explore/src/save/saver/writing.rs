@@ -55,9 +55,9 @@ impl CaseWriter<'_> {
             Shrinking::Failed {
                 entry,
                 why,
-                still_fails,
+                shows_defect,
             } => {
-                if has_evidence && still_fails {
+                if has_evidence && shows_defect {
                     self.write_unshrunk_regression(cause, *entry, &why)
                 } else {
                     self.write_unshrunk_unconfirmed(cause, *entry, &why)
@@ -157,7 +157,7 @@ impl CaseWriter<'_> {
         Ok(())
     }
 
-    /// Moves a case that could not be shrunk to the folder of unconfirmed cases, because it has no evidence or no longer fails.
+    /// Moves a case that could not be shrunk to the folder of unconfirmed cases, because it has no evidence or the model fails it too.
     fn write_unshrunk_unconfirmed(
         &self,
         cause: &str,
