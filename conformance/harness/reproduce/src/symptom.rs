@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use lookback_cases::case::operations::Access;
 use lookback_cases::finding::{
-    Blamed, Finding, Findings, Got, Insight, Kind, Mismatch, Place, Read, Tier, Wanted,
+    Aspect, Blamed, Finding, Findings, Got, Insight, Kind, Mismatch, Place, Read, Tier, Wanted,
 };
 use serde_json::Value;
 
@@ -193,9 +193,9 @@ impl TrackedFailure {
         self.finding().step.index
     }
 
-    /// Whether a job has changed a table that it should only have read.
+    /// Whether a table that a job should only have read has wrong items. No step of the case has read those.
     pub(crate) fn is_changed_source(&self) -> bool {
-        matches!(self.finding().insight, Some(Insight::ChangedSource(_)))
+        self.finding().aspect == Aspect::Source
     }
 
     /// Whether items are wrong, or a request that changes something was wrongly accepted or rejected.

@@ -59,7 +59,7 @@ fn item<'t>(transcript: &'t Transcript, state: State, key: &Value) -> Option<Opt
     let is_repeated = control.entry(key).is_some_and(|it| it.len() > 1);
     control
         .item(key)
-        .filter(|_| !is_repeated && !control.hides_items)
+        .filter(|_| !is_repeated && !control.hides_items())
 }
 
 /// Whether a key held what its last write had asked for, in every state that an export may be of.

@@ -1,6 +1,7 @@
 //! A path must not change the table that it is given, and nothing must change a [bystander](crate::transcript::bystanders).
 //!
 //! It has done so if two readings in a row differ from the one before it got the table, with no write in between.
+//! A single reading can be wrong too: its Scan lacks an item that a lookup by key then finds.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +11,16 @@ use serde_json::Value;
 
 use super::explains;
 use crate::equality::{are_equal, canonical_item};
-use crate::finding::{Aspect, Blamed, Findings, Insight, Place, Read, StepId, StepKind, Wanted};
+use crate::finding::{
+    Aspect, Blamed, Findings, Insight, Kind, Place, Read, StepId, StepKind, Wanted,
+};
 use crate::judge::generated::{format_brief, mismatch};
 use crate::judge::wrong::{ComparedItems, Wrong};
 use crate::transcript::control::Control;
 use crate::transcript::readings::Lack;
 use crate::transcript::readings::Reading;
 use crate::transcript::writes::KeyEffect;
-use crate::transcript::{State, Transcript};
+use crate::transcript::{State, Transcript, key_of};
 
 /// One time that a path has had a state: the reading before, and the two after.
 struct Handover<'t> {
@@ -122,25 +125,85 @@ fn findings_of(transcript: &Transcript, handover: &Handover<'_>) -> Findings {
     let keys = handover.controls.iter().flat_map(|it| it.keys());
     let keys = BTreeMap::from_iter(keys.map(|it| (canonical_item(&it), it)));
     let wrongs = keys.into_values().filter_map(|key| {
-        let items = handover.change(transcript, &key)?;
-        let [before, after] = items.map(|it| AnswerItem::deserialize(it?).ok());
-        let label = || format!("the item {}", format_brief(&key));
-        let (mismatch, (wanted, got)) = mismatch(before.as_deref(), after.as_deref(), label)?;
-        let wrong = Wrong::of_read(mismatch, Wanted::Words(wanted), got);
-        Some(Wrong { key, ..wrong })
+        let [before, after] = handover.change(transcript, &key)?;
+        wrong_item(key, before, after)
     });
     let [before, ..] = handover.controls;
-    let place = Place::Read(Read::default());
-    let mut compared = ComparedItems::new(place, wrongs.collect(), before.items().count(), 0);
-    compared.aspect = Aspect::Source;
     let operation = handover.step.operation();
     let step = StepId {
         label: format!("items of the source after {operation}"),
-        kind: StepKind::Items { reads_index: false },
         ..handover.step.clone()
     };
-    let blames = vec![handover.blamed; compared.wrongs.len()];
     let insight = Insight::ChangedSource(operation.to_owned());
-    let findings = super::findings(step.clone(), &compared, &blames, Some(insight));
+    findings_of_source(
+        step,
+        before,
+        wrongs.collect(),
+        handover.blamed,
+        Some(insight),
+    )
+}
+
+/// The findings of the first reading of a live table whose Scan has lacked items that the table had.
+pub fn hidden_items(transcript: &Transcript) -> Option<Findings> {
+    // After a fault, a write may take effect between the Scan and the lookups.
+    if transcript.has_faults {
+        return None;
+    }
+    let mut live_tables = transcript.tables();
+    live_tables.find_map(|(latest, table)| {
+        if table.source.is_some() || table.is_volatile {
+            return None;
+        }
+        let readings = || latest.and_earlier().flat_map(|it| transcript.readings(it));
+        let control = readings()
+            .filter_map(Reading::scanned)
+            .find(|it| it.hides_items())?;
+        let handover = readings().find_map(|it| it.handed_to.as_ref());
+        let step = match handover {
+            Some((_, step)) => step.clone(),
+            None => StepId::of_any_call(StepId::AT_ANY_STEP, "Scan"),
+        };
+        let step = StepId {
+            label: "items of the source".to_owned(),
+            ..step
+        };
+        let wrongs = control
+            .hidden_items
+            .iter()
+            .filter_map(|item| wrong_item(key_of(&table.key_names(), item)?, Some(item), None));
+        let mut findings =
+            findings_of_source(step, control, wrongs.collect(), Blamed::LiveTable, None);
+        // The paths were compared all the same.
+        findings.0.retain(|it| it.kind != Kind::NotCompared);
+        Some(findings).filter(|it| !it.0.is_empty())
+    })
+}
+
+fn wrong_item(key: Value, expected: Option<&Value>, found: Option<&Value>) -> Option<Wrong> {
+    let [expected, found] = [expected, found].map(|it| AnswerItem::deserialize(it?).ok());
+    let label = || format!("the item {}", format_brief(&key));
+    let (mismatch, (wanted, got)) = mismatch(expected.as_deref(), found.as_deref(), label)?;
+    let wrong = Wrong::of_read(mismatch, Wanted::Words(wanted), got);
+    Some(Wrong { key, ..wrong })
+}
+
+/// Reports the wrong items of a table that has held those of `control`, as a reading of items at this step.
+fn findings_of_source(
+    step: StepId,
+    control: &Control,
+    wrongs: Vec<Wrong>,
+    blamed: Blamed,
+    insight: Option<Insight>,
+) -> Findings {
+    let place = Place::Read(Read::default());
+    let mut compared = ComparedItems::new(place, wrongs, control.items().count(), 0);
+    compared.aspect = Aspect::Source;
+    let step = StepId {
+        kind: StepKind::Items { reads_index: false },
+        ..step
+    };
+    let blames = vec![blamed; compared.wrongs.len()];
+    let findings = super::findings(step.clone(), &compared, &blames, insight);
     Findings(findings).in_step(&step)
 }

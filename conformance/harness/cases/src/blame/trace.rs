@@ -366,7 +366,7 @@ impl<'t> Tracer<'t> {
         Ok(match (control.find(symptom.key), copy) {
             (None, _) => (!control.has_gaps).then_some(true),
             // Where the Scan of a live table lacks items too, only a lookup says whether the copy has this one.
-            (Some(live), Some(copy)) if control.hides_items => {
+            (Some(live), Some(copy)) if control.hides_items() => {
                 let own = self.transcript.control(copy)?;
                 let own = own.and_then(|own| own.item(symptom.key));
                 own.map(|own| explains(symptom.expected, own, live.last()))

@@ -18,8 +18,8 @@ pub struct Control {
     pub failure: Option<Got>,
     /// Whether a key could not be looked up, so that an item without an entry may exist all the same.
     pub has_gaps: bool,
-    /// Whether a lookup has found an item that the Scan lacked.
-    pub hides_items: bool,
+    /// The items that the Scan lacked, and that a lookup has found.
+    pub hidden_items: Vec<Value>,
 }
 
 impl Control {
@@ -34,11 +34,17 @@ impl Control {
     }
 
     pub fn add(&mut self, items: Vec<Value>, is_scanned: bool) {
-        self.hides_items |= !is_scanned && !items.is_empty();
+        if !is_scanned {
+            self.hidden_items.extend(items.iter().cloned());
+        }
         for item in items {
             let entry = self.entries.entry(self.identity(&item));
             entry.or_default().push(item);
         }
+    }
+
+    pub fn hides_items(&self) -> bool {
+        !self.hidden_items.is_empty()
     }
 
     /// An item without its key attributes is known by all that it has.

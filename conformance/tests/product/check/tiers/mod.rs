@@ -4,6 +4,8 @@ mod gate;
 pub mod service;
 mod short_statuses;
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use lookback_cases::case::paths::RecoveryPath;
 use lookback_cases::expectations::{KnownDifferences, Standing};
 use lookback_cases::finding::Tier;
@@ -314,6 +316,20 @@ async fn a_lost_backup_or_table_fails_a_case_on_a_single_source() {
             assert_eq!((report.exit_status(), report.figures.fail), (1, 1), "{id}");
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_scan_that_lacks_an_item_once_fails_although_no_step_has_asked_for_it() {
+    static HAS_STRUCK: AtomicBool = AtomicBool::new(false);
+    let hides_once: Defect = |operation, body| {
+        if operation == "Scan" && !HAS_STRUCK.swap(true, Ordering::Relaxed) {
+            keep_items(body, 1);
+        }
+    };
+    let runs = run(&[hides_once], "backup-create/copies-the-whole-table").await;
+    let findings = &runs[0].failure.as_ref().unwrap().0;
+    assert!(findings.iter().all(|it| it.blamed.is_live_table()));
+    assert_eq!(default_report(&runs).exit_status(), 1);
 }
 
 #[tokio::test(start_paused = true)]

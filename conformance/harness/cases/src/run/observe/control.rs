@@ -1,7 +1,7 @@
 //! Reads the live tables of a case before a backup or an export takes their items. Such a *control* shows later whether an item
 //! was lost by the recovery, or was never there. The [transcript](crate::transcript) says when to read.
 //!
-//! These requests are no part of the case, and nothing that happens to them changes its verdict. A case with bulk data reads its
+//! These requests are no part of the case, so their errors never change its verdict. A case with bulk data reads its
 //! tables only after wrong items, and is [run once more](crate::run::schedule::attempt) if that was too late.
 //!
 //! There is no control if the service rejects the lookups, if the case was continued by `--resume`, or if its recording has
@@ -238,7 +238,7 @@ pub async fn end_states(
     Ok(())
 }
 
-/// Reads every table that a path has had since its last reading, and records what the paths have changed.
+/// Reads every table that a path has had since its last reading, and records what the paths have changed, and what a Scan has hidden.
 pub async fn check_sources(session: &mut Session<'_>) {
     let tables = session
         .transcript()
@@ -249,6 +249,12 @@ pub async fn check_sources(session: &mut Session<'_>) {
     }
     let changes = session.transcript().map(blame::source::changes);
     for findings in changes.unwrap_or_default() {
+        session.record_mismatch(findings);
+    }
+    // In a case that has failed, the blame already says what the readings have shown.
+    let has_failed = session.env.journal.current().failures().next().is_some();
+    let hidden = session.transcript().and_then(blame::source::hidden_items);
+    if let Some(findings) = hidden.filter(|_| !has_failed) {
         session.record_mismatch(findings);
     }
 }
