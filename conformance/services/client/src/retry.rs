@@ -44,6 +44,8 @@ pub struct Backoff {
     lost_connections: u32,
     /// How much longer the pauses go on when the usual number of tries is used up.
     patience: Duration,
+    /// Whether it was given patience. It then has to outlast an outage, so it skips no pause.
+    is_patient: bool,
 }
 
 impl Default for Backoff {
@@ -61,13 +63,18 @@ impl Backoff {
             throttles: 0,
             lost_connections: 0,
             patience: Duration::ZERO,
+            is_patient: false,
         }
     }
 
     /// Keeps trying for at least this long, for a job that is worth it.
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
-        Self { patience, ..self }
+        Self {
+            patience,
+            is_patient: !patience.is_zero(),
+            ..self
+        }
     }
 
     /// The pause after an HTTP 500, or `None` after the last attempt.
@@ -159,11 +166,11 @@ impl Backoff {
         };
         let Some(pause) = pause else { return Ok(false) };
         // HTTP 500 without an error type is an exception in an emulator. Waiting does not cure that, and some have thousands.
-        if answer.is_server_error() && answer.error().is_none() && self.patience.is_zero() {
+        if answer.is_server_error() && answer.error().is_none() && !self.is_patient {
             return Ok(true);
         }
         // An emulator may measure its rate limit by its movable clock or by real time, so let the pause pass on both.
-        if !is_inert(target.describe()) {
+        if self.is_patient || !is_inert(target.describe()) {
             tokio::time::sleep(pause).await;
         }
         if answer.is_throttle() && target.describe().movable_clock {
