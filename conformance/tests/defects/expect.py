@@ -172,7 +172,8 @@ class Draft:
         # Only a table that is not provisioned is known to have a summary of its billing.
         is_default = path.endswith("BillingModeSummary/BillingMode") and value == "PROVISIONED"
         is_open = row.presence in ("active", "settled", "staged") and not self.is_settled
-        if row.presence in ("optional", "repeated") or is_open or is_default or (is_empty and row.presence != "literal"):
+        may_be_left_out = is_empty and row.presence != "literal"
+        if row.presence in ("optional", "repeated") or is_open or is_default or may_be_left_out:
             return {"$one_of": [ABSENT, pattern]}
         return pattern
 
