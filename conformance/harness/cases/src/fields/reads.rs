@@ -44,6 +44,10 @@ impl Shadow {
             .is_some_and(|it| self.system_backups.contains(it));
         let must_exist = has_ended || is_system_backup;
         let may_reject = !must_exist || answer.is_throttle() || answer.not_implemented().is_some();
+        if let Some(finding) = invalid_listing(operation, step, answer) {
+            self.ask(operation, input).await.ok_or(UnknownToModel)?;
+            return Ok(vec![Ok(vec![finding])]);
+        }
         if !answer.is_ok() && may_reject {
             return Err(UnusableResponse);
         }
@@ -150,6 +154,31 @@ fn undetermined_fields(model: &Value, shown: &Value) -> Vec<&'static str> {
         fields.push("ContinuousBackupsStatus");
     }
     fields
+}
+
+/// The finding if a listing is called invalid. No state of the service explains that, so it counts wherever the model accepts the request.
+fn invalid_listing(operation: &str, step: usize, answer: &Answer) -> Option<Finding> {
+    if answer.error() != Some("ValidationException") || answer.not_implemented().is_some() {
+        return None;
+    }
+    let clause = match operation {
+        "ListBackups" => "LIST-BACKUPS-001",
+        "ListExports" => "EXPORT-API-010",
+        "ListImports" => "IMPORT-043",
+        _ => return None,
+    };
+    let assertion = Assertion {
+        title: format!("{operation} rejects a valid request"),
+        topic: operation.to_owned(),
+        step,
+        pattern: json!({}),
+        ..Assertion::default()
+    };
+    Some(Finding {
+        clause: Some(clause.to_owned()),
+        assertion: Some(assertion.into()),
+        ..Finding::rejection(operation, answer)
+    })
 }
 
 /// A backup or a job that has ended can be described for as long as the model can.
