@@ -28,8 +28,9 @@ struct Service {
     model: Model,
     description: Description,
     operations: Mutex<Vec<String>>,
-    /// The operation that the defect may reject.
+    /// The operation that the defect may reject, and the HTTP status of that.
     struck: &'static str,
+    status: u16,
     defect: Defect,
     /// If set, a wait ends only when a second one has begun.
     rendezvous: Option<tokio::sync::Barrier>,
@@ -45,6 +46,7 @@ impl Service {
             description,
             operations: Mutex::default(),
             struck: "ListExports",
+            status: 400,
             defect: Box::new(defect),
             rendezvous: None,
         }
@@ -80,7 +82,7 @@ impl Wrapper for Service {
             }
             let body = json!({ "__type": "x#ValidationException", "message": "no" });
             Ok(RawAnswer {
-                status: 400,
+                status: self.status,
                 body: body.to_string().into_bytes(),
                 ..RawAnswer::default()
             })
@@ -264,6 +266,7 @@ async fn long_waits_overlap_even_with_a_concurrency_of_one() {
 async fn a_case_that_may_break_the_service_runs_last_and_is_named_if_it_does() {
     let service = Arc::new(Service {
         struck: "ListTables",
+        status: 500,
         ..Service::new(|operations, _| count(operations, "CreateBackup") > 0)
     });
     let unnamed_backup =
