@@ -69,7 +69,8 @@ async fn a_wrong_response_that_does_not_repeat_fails_as_flaky() {
         let strikes = operation == "ListExports" && !HAS_STRUCK.swap(true, Ordering::Relaxed);
         strikes.then(|| (400, json!({ "__type": "x#ValidationException" })))
     };
-    let run = explore(service(rejects_once), settings(0)).await;
+    let run = explore(service(rejects_once), settings(300)).await;
+    assert!(HAS_STRUCK.load(Ordering::Relaxed));
     assert_eq!(run.exit_status(), 1, "{}", run.recovery);
     assert!(
         run.recovery.findings[0].detail.starts_with("flaky"),
