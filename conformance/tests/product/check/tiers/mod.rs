@@ -171,7 +171,8 @@ async fn a_known_behaviour_failure_does_not_mask_new_data_loss() {
     );
     let mut not_offered = default_report(&before);
     for case in &mut not_offered.cases {
-        (case.verdict, case.failure) = (Verdict::Unsupported, None);
+        case.verdict = Verdict::Unsupported;
+        case.failure = None;
     }
     assert_eq!(
         changes::outcome_between(&not_offered, &default_report(&repeated_runs)).status,
