@@ -30,6 +30,7 @@ mod keys;
 mod large;
 mod mistyped;
 mod options;
+mod ordinary;
 mod plan;
 mod real_clock;
 mod recovery;
@@ -48,6 +49,7 @@ mod writes;
 
 pub(crate) use large::large_text;
 use lookback_traffic::rng::SeededRng;
+pub use ordinary::OrdinaryPlan;
 pub use plan::ProgramPlan;
 use world::World;
 

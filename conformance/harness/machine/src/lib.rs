@@ -65,7 +65,7 @@ use lookback_cases::finding::RecoveryPath as Path;
 // An `Api` is one request, such as PutItem. An `Operation` of the machine may take many steps.
 use lookback_protocol::wire::Operation as Api;
 
-pub use draw::ProgramPlan;
+pub use draw::{OrdinaryPlan, ProgramPlan};
 pub use feature::Feature;
 pub use fixed::fixed_scripts;
 pub use goal::{Goal, GoalGroup, PageChange};
