@@ -6,6 +6,7 @@
 //! the next steps with their subject, and with the id of the rule of DynamoDB that they check, such as `TABLE-001`.
 
 mod after_restart;
+mod backup_lookups;
 mod backups;
 mod descriptions;
 mod expiry;
@@ -24,6 +25,7 @@ mod retries;
 mod settings;
 mod tables;
 mod waits;
+mod window_ends;
 mod writes;
 
 pub(crate) use descriptions::SETTINGS_SUBJECT;
@@ -62,6 +64,11 @@ impl Machine {
             Operation::Restore { source, name, .. } => self.clear_way_for_restore(*source, *name),
             Operation::CheckReportedTime { table, .. } => {
                 self.clear_way_for_restore(RestoreSource::Latest(table), None);
+            }
+            Operation::RecoverWindowEnd { table, .. } => self.clear_way_for_window_end(table),
+            Operation::LookForBackup(..) => {
+                self.await_jobs();
+                self.choose_target_name(None);
             }
             Operation::Export(export) | Operation::FailExport(export) => {
                 self.clear_way_for_export(*export);
@@ -170,6 +177,14 @@ impl Machine {
             Operation::CheckTable(name) => self.check_live_table(name),
             Operation::CheckExpiry(name) => self.check_expiry(name),
             Operation::CheckReportedTime { table, key } => self.check_reported_time(table, key),
+            Operation::Stamp { table, key } => {
+                let number = self.next_number();
+                self.stamp(table, key, number);
+            }
+            Operation::RecoverWindowEnd { table, end, format } => {
+                self.recover_window_end(table, *end, *format);
+            }
+            Operation::LookForBackup(number, lookup) => self.look_for_backup(*number, *lookup),
             Operation::ListBackups { seed } => self.list_any_backups(*seed),
             Operation::ChangeBackupsBetweenPages => self.change_backups_between_pages(),
             Operation::ChangeItemsBetweenPages => self.change_items_between_pages(),

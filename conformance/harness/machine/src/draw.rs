@@ -21,6 +21,7 @@ mod backups;
 mod bursts;
 mod deck;
 mod ending;
+mod everyday;
 pub(crate) mod expiry;
 mod exports;
 mod hard;
@@ -85,10 +86,15 @@ impl Draw {
         let mut rng = SeededRng::new(plan.seed, plan.number);
         let mut state = MachineState::new(plan.features.clone());
         state.wait_s_left = plan.wait_s_max;
+        let world = World::new(&mut rng, plan);
+        Self::in_world(rng, world, Machine::new(Purpose::Random, state))
+    }
+
+    fn in_world(rng: SeededRng, world: World, machine: Machine) -> Self {
         Self {
-            world: World::new(&mut rng, plan),
+            world,
             rng,
-            machine: Machine::new(Purpose::Random, state),
+            machine,
             deck: Vec::new(),
             expiry_wait_count: 0,
             focus: None,

@@ -27,6 +27,8 @@ pub(crate) enum Purpose {
     Probe,
     /// It is drawn at random, and also reads back settings, descriptions and the order of indexes.
     Random,
+    /// It is drawn at random, and asserts only that items and backups can be recovered. Any other failure would just cut it short.
+    Ordinary,
 }
 
 #[derive(Clone)]
@@ -59,7 +61,7 @@ impl Machine {
         let program = Program {
             // On a *detour*, the runner gets past a request that the service wrongly rejects by sending others, such as a PutItem for each
             // item of a batch. A random program allows that, because its writes and listings only prepare the recoveries that it tests.
-            takes_detours: purpose == Purpose::Random,
+            takes_detours: matches!(purpose, Purpose::Random | Purpose::Ordinary),
             ..Program::default()
         };
         Self {
@@ -84,6 +86,10 @@ impl Machine {
         self.purpose == Purpose::Random
     }
 
+    pub fn is_ordinary(&self) -> bool {
+        self.purpose == Purpose::Ordinary
+    }
+
     /// Whether the service may lack a feature that the program uses. If so, a rejection can mean "unsupported". If not, it is a failure.
     pub fn may_lack_features(&self) -> bool {
         match self.purpose {
@@ -91,7 +97,7 @@ impl Machine {
             Purpose::Fixed | Purpose::Probe => true,
             // It is drawn after the probes, without the features that they found missing. But on a real clock, a probe may have run out of
             // time before it could tell.
-            Purpose::Random => self.state.has_real_clock(),
+            Purpose::Random | Purpose::Ordinary => self.state.has_real_clock(),
         }
     }
 

@@ -115,6 +115,20 @@ pub(crate) enum Operation {
         table: Name,
         key: Item,
     },
+    /// Writes an item with this key that holds the time of its write. [`Self::RecoverWindowEnd`] compares that with the recovered time.
+    Stamp {
+        table: Name,
+        key: Item,
+    },
+    /// Asks the service for one end of a table's recovery window, recovers that time, and compares the items.
+    RecoverWindowEnd {
+        table: Name,
+        end: WindowEnd,
+        /// The format of an export. `None` for a restore.
+        format: Option<ImportFormat>,
+    },
+    /// Looks for a backup that has to exist, or for a SYSTEM backup that has to have expired.
+    LookForBackup(Number, Lookup),
     /// Lists the backups of some table, with the random filters of this seed.
     ListBackups {
         seed: u64,
@@ -241,8 +255,27 @@ pub(crate) enum RestoreSource {
     Latest(Name),
 }
 
+/// The EarliestRestorableDateTime or the LatestRestorableDateTime of a table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WindowEnd {
+    Earliest,
+    Latest,
+}
+
+/// A way to learn whether a backup exists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Lookup {
+    Describe,
+    /// A listing of the backups of its type, which also has to be right about the others.
+    List {
+        names_table: bool,
+        has_limit: bool,
+    },
+    Restore,
+}
+
 /// How a restored copy differs from its source.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Overrides {
     /// The names of the global indexes that the copy keeps. `None` leaves the field out, which keeps all.
     pub global: Option<Vec<&'static str>>,

@@ -69,7 +69,15 @@ pub(crate) fn allows(state: &MachineState, operation: &Operation) -> bool {
                 && state.can_wait(state.lag_s() + 2 * BAND_S)
         }
 
+        Operation::RecoverWindowEnd { table, .. } => state
+            .window(table)
+            .is_some_and(|window| state.is_restorable(window.since_s + BAND_S)),
+        Operation::LookForBackup(number, _) => {
+            state.has_backup(*number) || state.expired_backups().contains(number)
+        }
+
         Operation::CreateBackup(table)
+        | Operation::Stamp { table, .. }
         | Operation::CheckTable(table)
         | Operation::CheckExpiry(table)
         | Operation::ListJobs { table, .. } => state.has_table(table),

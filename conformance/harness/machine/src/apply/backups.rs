@@ -80,6 +80,19 @@ impl Machine {
         self.state.jobs.push(StartedJob::Backup(number));
     }
 
+    /// Labels the next steps with the path of a backup, and with the clause by which it has to be there with its items.
+    pub(super) fn about_backup(&mut self, number: Number) {
+        let backup = self.state.backup(number);
+        let has_lost_table = self.state.table_of(backup.snapshot).deleted_s.is_some();
+        if backup.is_system() {
+            self.label_recovery_steps(Path::SystemBackup, "SYSTEM backup", "SYSTEM-BACKUP-007");
+        } else if has_lost_table && self.is_ordinary() {
+            self.label_recovery_steps(Path::Backup, "backup of a deleted table", "SURVIVAL-001");
+        } else {
+            self.label_recovery_steps(Path::Backup, "backup", "CONSISTENCY-001");
+        }
+    }
+
     /// Polls a backup until it is available.
     pub fn await_backup(&mut self, number: Number) {
         self.label_recovery_steps(Path::Backup, "backup", "BACKUP-CREATE-008");

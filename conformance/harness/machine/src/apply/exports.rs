@@ -105,7 +105,7 @@ impl Machine {
     }
 
     /// Labels the next steps with the kind of this export, and the clause that says what it holds.
-    fn about_export(&mut self, export: Export) {
+    pub(super) fn about_export(&mut self, export: Export) {
         let subject = |kind: &str| format!("{kind} export as {}", export.format.name());
         if export.scope.is_incremental() {
             self.label_recovery_steps(

@@ -24,7 +24,9 @@ use crate::{Api, Item, Machine, Path};
 
 /// The clause of the two comparisons. No other step has it, so it identifies them.
 pub(crate) const REPORTED_TIME_CLAUSE: &str = "PITR-RESTORE-008";
-const LATEST_TIME_POINTER: &str =
+/// The attribute in which an item holds the time of its write.
+pub(super) const STAMP: &str = "written_s";
+pub(super) const LATEST_TIME_POINTER: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
 
 /// What the comparisons need to know of the steps before them.
@@ -46,9 +48,7 @@ impl Machine {
         // The copy is certain to have this first version, unless it has the second.
         self.put_with_time(name, key, "0");
         self.await_restorable();
-        let ahead_s = 0;
-        let written = self.define_whole_seconds("written", number, NOW, ahead_s);
-        self.put_with_time(name, key, &written);
+        self.stamp(name, key, number);
         // After this wait, a service with little lag reports a time that is clearly later than the write.
         self.wait(2 * BAND_S);
 
@@ -69,8 +69,15 @@ impl Machine {
         self.check_copy_is_not_older(&restored);
     }
 
+    /// Writes an item that holds the present time, which is also kept in the variable `written` with this number.
+    pub(super) fn stamp(&mut self, name: Name, key: &Item, number: usize) {
+        let ahead_s = 0;
+        let written = self.define_whole_seconds("written", number, NOW, ahead_s);
+        self.put_with_time(name, key, &written);
+    }
+
     fn put_with_time(&mut self, name: Name, key: &Item, time: &str) {
-        let item = with_attributes(key, [("written_s", Scalar::N.value(time))]);
+        let item = with_attributes(key, [(STAMP, Scalar::N.value(time))]);
         self.write(&ItemWrite::single(name, ItemAction::Put(item)));
     }
 
@@ -133,6 +140,6 @@ impl Machine {
     }
 }
 
-fn describe_window(table: &str) -> Call {
+pub(super) fn describe_window(table: &str) -> Call {
     call_on_table(Api::DescribeContinuousBackups, table)
 }

@@ -59,6 +59,10 @@ impl Machine {
             // only the request, whose clause says that a restore returns the description of the new table.
             self.origin.clause = "RESTORE-002";
         }
+        if self.is_ordinary() && *overrides != Overrides::default() {
+            // A service that rejects an override may still restore the items without it.
+            self.origin.is_needed_for_recovery = false;
+        }
         self.send_with_writers(request, writers);
         let snapshot = restore.snapshot;
         self.state
@@ -106,11 +110,7 @@ impl Machine {
 
     fn restore_of_backup(&mut self, number: Number, target: &str) -> Restore {
         let backup = self.state.backup(number).clone();
-        if backup.is_system() {
-            self.label_recovery_steps(Path::SystemBackup, "SYSTEM backup", "SYSTEM-BACKUP-007");
-        } else {
-            self.label_recovery_steps(Path::Backup, "backup", "CONSISTENCY-001");
-        }
+        self.about_backup(number);
         let input = json!({ "BackupArn": variable("backup", number), "TargetTableName": target });
         Restore {
             request: call(Api::RestoreTableFromBackup, input),

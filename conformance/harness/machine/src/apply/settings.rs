@@ -14,7 +14,7 @@ use crate::state::tables::Shape;
 use crate::state::window::Window;
 use crate::step::{body, call, call_on_table, full_name, merged, status, without_nulls};
 use crate::time::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, POLL_S_MAX};
-use crate::{Api, Known, Machine};
+use crate::{Api, Feature, Known, Machine, Path};
 
 /// The key of the tag that [`Setting::ToggleTag`] adds and removes.
 const TOGGLED_TAG: &str = "owner";
@@ -48,7 +48,7 @@ impl Machine {
             .window(name)
             .is_some_and(|window| period_days.is_none_or(|days| days == window.period_days));
         let position_of_request = self.origins.len();
-        let new = Window::since(self.state.now.s_min);
+        let new = Window::since(self.state.now);
         let window = self.state.existing_mut(name).window.get_or_insert(new);
         if let Some(period_days) = period_days {
             window.period_days = period_days;
@@ -76,6 +76,11 @@ impl Machine {
         self.note_settings(name, input.clone());
         let request = call(Api::UpdateContinuousBackups, input);
         self.label_next_steps("recovery settings", "PITR-CFG-015");
+        let only_enables = *specification == json!({ "PointInTimeRecoveryEnabled": true });
+        if self.is_ordinary() && only_enables && self.has(Feature::PointInTime) {
+            // The probes have shown that the service offers this, so a table for which it is refused cannot be restored.
+            self.label_recovery_steps(Path::PointInTime, "recovery settings", "PITR-CFG-015");
+        }
         self.send_with_writers(request.retried(&NOT_READY_ERRORS, CHANGE_S_MAX), writers);
         self.state.may_take(CHANGE_S_MAX);
     }

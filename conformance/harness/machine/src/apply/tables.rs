@@ -80,7 +80,7 @@ impl Machine {
             // A service may refuse to delete a table while its backup is being taken.
             request = request.retried(&["ResourceInUseException"], POLL_S_MAX);
             self.state.may_take(JOB_S_MAX);
-        } else if has_had_indexes && self.is_random() {
+        } else if has_had_indexes && (self.is_random() || self.is_ordinary()) {
             // An index may still be changing although its table is ACTIVE, which also delays the deletion (TABLE-013).
             request = request.retried(&["ResourceInUseException"], CHANGE_S_MAX);
             self.state.may_take(CHANGE_S_MAX);

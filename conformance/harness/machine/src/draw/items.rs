@@ -55,17 +55,22 @@ impl Draw {
             item.insert("n".to_owned(), self.small_number());
         }
         if self.rng.chance(20) {
-            let list = json!({ "L": [self.any_flat_value(), self.any_flat_value()] });
-            let map = json!({ "M": { "a": self.any_flat_value() } });
-            item.insert("l".to_owned(), list);
-            item.insert("m".to_owned(), map);
-            item.insert("s".to_owned(), json!({ "SS": ["x", "y"] }));
+            self.add_collections(&mut item);
         }
         item.extend(key.clone());
         item
     }
 
-    fn small_number(&mut self) -> Value {
+    /// Gives an item a list, a map and a set, which updates can edit.
+    pub fn add_collections(&mut self, item: &mut Item) {
+        let list = json!({ "L": [self.any_flat_value(), self.any_flat_value()] });
+        let map = json!({ "M": { "a": self.any_flat_value() } });
+        item.insert("l".to_owned(), list);
+        item.insert("m".to_owned(), map);
+        item.insert("s".to_owned(), json!({ "SS": ["x", "y"] }));
+    }
+
+    pub fn small_number(&mut self) -> Value {
         Scalar::N.plain(self.rng.between(1, 8))
     }
 

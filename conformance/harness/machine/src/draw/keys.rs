@@ -9,9 +9,9 @@ use std::collections::BTreeSet;
 use lookback_traffic::rng::SeededRng;
 use serde_json::Value;
 
-use super::Draw;
 use super::hard::pairs;
 use super::scalars::random_text;
+use super::{Draw, everyday};
 use crate::Item;
 use crate::attribute::{Attribute, Scalar, numbered_key, with_attributes};
 use crate::canonical::key_id;
@@ -27,6 +27,8 @@ const PLAIN_KEY_COUNT: u64 = 8;
 const PLAIN_KEY_COUNT_BESIDE_HARD: u64 = 2;
 /// The most random values that a key attribute gets beside the listed hard ones.
 const RANDOM_PARTS_MAX: usize = 4;
+/// How many values each of the two attributes of everyday keys has.
+const EVERYDAY_PART_COUNT: usize = 4;
 /// The number of keys at the start of a pool that get more writes than the others.
 const HOT_KEY_COUNT: usize = 4;
 
@@ -75,6 +77,28 @@ impl KeyPool {
             }
         }
         pool
+    }
+
+    /// A pool of [everyday](super::everyday) keys, in random order. With a sort key, each partition has several.
+    pub fn everyday(rng: &mut SeededRng, schema: Vec<Attribute>) -> Self {
+        let count = match schema.len() {
+            1 => usize::MAX,
+            _ => EVERYDAY_PART_COUNT,
+        };
+        let mut keys = vec![Item::new()];
+        for part in &schema {
+            // Neighbours in the list are alike, so take a run of them.
+            let texts = everyday::key_texts(part.kind);
+            let run = texts.iter().cycle().skip(rng.position_below(texts.len()));
+            let mut longer_keys = Vec::new();
+            for text in run.take(count.min(texts.len())) {
+                let with_part = |key| with_attributes(key, [(part.name, part.kind.value(text))]);
+                longer_keys.extend(keys.iter().map(with_part));
+            }
+            keys = longer_keys;
+        }
+        let keys = rng.shuffled(keys);
+        Self { schema, keys }
     }
 
     /// Adds keys that have a hard value in the attribute `part`, and all the same plain value in the other one.

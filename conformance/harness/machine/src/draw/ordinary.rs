@@ -1,9 +1,86 @@
-//! The plan of an *ordinary* program: one that does what an everyday application does, and asserts nothing but its recoveries.
+//! Generates *ordinary* programs, which do what an everyday application does, and assert nothing but its recoveries. `check` decides
+//! the promises by them. The entry point is [`OrdinaryPlan::script`].
+//!
+//! Their goals are pairs: each of the `events` with each path. The events are shuffled by the seed and dealt to the programs, so that
+//! every seed reaches every pair, but in other company. Each [`Shift`] of programs gets all events:
+//!
+//! | module | what it has |
+//! | --- | --- |
+//! | `events`, `window` | whatever can lie between a write and its recovery |
+//! | `lives` | the round that takes an event through every path, and the ways in which one table follows another |
+//! | `writes` | the kinds of write |
+//! | `captures` | the states that are recovered, their recoveries, and the waits |
+//! | `aftermath` | what becomes of the backups of deleted tables |
+//! | `scenes` | the last programs, which have much of one thing in place of events |
+
+mod aftermath;
+mod captures;
+mod events;
+mod lives;
+mod scenes;
+mod window;
+mod writes;
 
 use std::collections::BTreeSet;
 
-use super::ProgramPlan;
-use crate::{Feature, Script};
+use lookback_cases::program::DAY_S;
+use lookback_traffic::rng::SeededRng;
+
+use super::Draw;
+use super::world::World;
+use crate::machine::{Machine, Purpose};
+use crate::random::Random;
+use crate::state::MachineState;
+use crate::time::BAND_S;
+use crate::{Feature, Known, Script};
+use events::{EVENTS, Event};
+use lives::SUCCESSIONS;
+use scenes::SCENES;
+
+/// Some programs that share the events among them.
+struct Shift {
+    program_count: u64,
+    /// How many tables follow each other in each program.
+    life_count: usize,
+    /// How often each event is dealt.
+    deck_count: usize,
+    /// The paths that they keep off. What one path stores can hide a defect of another.
+    avoids: &'static [Feature],
+}
+
+const SHIFTS: [Shift; 3] = [
+    // Each event meets a new table, and a successor.
+    Shift {
+        program_count: 14,
+        life_count: 2,
+        deck_count: 2,
+        avoids: &[],
+    },
+    Shift {
+        program_count: 3,
+        life_count: 3,
+        deck_count: 1,
+        avoids: &[
+            Feature::PointInTime,
+            Feature::Exports,
+            Feature::SystemBackups,
+            Feature::RecoveryPeriods,
+        ],
+    },
+    Shift {
+        program_count: 5,
+        life_count: 3,
+        deck_count: 1,
+        avoids: &[Feature::Backups],
+    },
+];
+
+const PATHS: [Feature; 4] = [
+    Feature::Backups,
+    Feature::SystemBackups,
+    Feature::PointInTime,
+    Feature::Exports,
+];
 
 /// What is known of an ordinary program before it is drawn.
 #[derive(Clone, Debug)]
@@ -23,7 +100,10 @@ pub struct OrdinaryPlan {
 
 impl OrdinaryPlan {
     /// How many programs a run has, numbered from 0. Together they reach every pair.
-    pub const COUNT: u64 = 8;
+    pub const COUNT: u64 = {
+        let [first, second, third] = &SHIFTS;
+        first.program_count + second.program_count + third.program_count + SCENES.len() as u64
+    };
 
     /// The features that such programs can use, each after those that it needs. On a real clock, they also gain from
     /// [`Feature::NoLag`], if the caller knows that the service has it.
@@ -44,14 +124,114 @@ impl OrdinaryPlan {
 
     /// Draws the program. It depends on nothing but the plan. It has no steps if the plan leaves it nothing to do.
     pub fn script(&self) -> Script {
-        let has_small_data = true;
-        let mut plan = ProgramPlan::new(self.seed, self.number, has_small_data);
-        if let Some(wait_s_max) = self.wait_s_max {
-            plan = plan.on_real_clock(wait_s_max.unsigned_abs());
+        self.script_for(Purpose::Ordinary)
+    }
+
+    pub(super) fn script_for(&self, purpose: Purpose) -> Script {
+        let (shift, position) = self.place();
+        let mut state = MachineState::new(self.features.iter().copied());
+        state.wait_s_left = self.wait_s_max;
+        let is_avoided = |feature: &Feature| shift.is_some_and(|it| it.avoids.contains(feature));
+        let is_usable =
+            |it: &Feature| *it == Feature::NoLag || Self::features().any(|own| own == *it);
+        state.features.retain(|it| is_usable(it) && !is_avoided(it));
+        // A real clock allows one capture for each program, which those of the first shift make best use of.
+        let lacks_time = self.wait_s_max.is_some() && position != self.number;
+        if lacks_time || !PATHS.into_iter().any(|path| state.has(path)) {
+            return Script::default();
         }
-        plan.features.retain(|it| self.features.contains(it));
-        let mut script = plan.script();
-        script.program.circumstances.time_of_day_s = Some(0);
+
+        let mut rng = SeededRng::new(self.seed, self.number);
+        let time_of_day_s = u32::try_from(rng.below(DAY_S.into())).ok();
+        let world = World::everyday(&mut rng, self.seed.wrapping_add(self.number));
+        let mut draw = Draw::in_world(rng, world, Machine::new(purpose, state));
+        match shift {
+            None => SCENES.get(position as usize).known("a scene")(&mut draw),
+            Some(shift) if self.wait_s_max.is_some() => {
+                draw.live_around_one_capture(&self.lives(shift, position));
+            }
+            Some(shift) => {
+                let first_succession = self.seed.wrapping_add(position) % SUCCESSIONS.len() as u64;
+                draw.live_in_succession(&self.lives(shift, position), first_succession as usize);
+            }
+        }
+        let mut script = draw.machine.into_script();
+        script.program.circumstances.time_of_day_s = time_of_day_s;
         script
+    }
+
+    /// The program's shift and its position in that, or `None` and its position among the scenes.
+    fn place(&self) -> (Option<&'static Shift>, u64) {
+        let mut position = self.number;
+        for shift in &SHIFTS {
+            if position < shift.program_count {
+                return (Some(shift), position);
+            }
+            position -= shift.program_count;
+        }
+        (None, position)
+    }
+
+    /// The events of each life of the program at this position of its shift.
+    fn lives(&self, shift: &Shift, position: u64) -> Vec<Vec<Event>> {
+        // All programs of a shift have to shuffle alike, and not as any program draws.
+        let first_number = self.number - position;
+        let mut rng = SeededRng::new(!self.seed, first_number);
+        let mut lives = Vec::new();
+        for _ in 0..shift.deck_count {
+            let deck = rng.shuffled(EVENTS.to_vec()).into_iter();
+            let hand: Vec<Event> = deck
+                .skip(position as usize)
+                .step_by(shift.program_count as usize)
+                .collect();
+            let per_life = hand.len().div_ceil(shift.life_count / shift.deck_count);
+            lives.extend(hand.chunks(per_life).map(<[Event]>::to_vec));
+        }
+        lives
+    }
+}
+
+impl Draw {
+    fn live_in_succession(&mut self, lives: &[Vec<Event>], first_succession: usize) {
+        let mut successions = SUCCESSIONS
+            .into_iter()
+            .cycle()
+            .skip(first_succession)
+            .step_by(3);
+        let mut table = self.begin_first_life();
+        for (position, events) in lives.iter().enumerate() {
+            if position > 0 {
+                table = self.succeed(table, successions.next().known("a succession"));
+            }
+            self.live_through(table, events);
+        }
+        self.draw_aftermath(table);
+    }
+
+    /// On a real clock, the events of the first life come before the only capture, and the others after it. No event gets time to wait.
+    fn live_around_one_capture(&mut self, lives: &[Vec<Event>]) {
+        let total_s = self.state().wait_s_left.known("the time for waits");
+        let for_capture_s = total_s.min(2 * BAND_S);
+        self.machine.state.spend_wait_time(total_s);
+        let table = self.begin_first_life();
+        let mut capture = None;
+        for (position, events) in lives.iter().enumerate() {
+            if position == 1 {
+                self.machine.state.refund_wait_time(for_capture_s);
+                capture = self.capture(table);
+            }
+            for event in events {
+                self.write_any_kind(table);
+                if event.needs.is_none_or(|feature| self.has(feature)) {
+                    (event.draw)(self, table);
+                }
+            }
+            self.write_any_kind(table);
+        }
+        self.machine.state.refund_wait_time(total_s - for_capture_s);
+        if let Some(capture) = capture {
+            self.recover_capture(capture);
+        }
+        self.draw_aftermath(table);
     }
 }

@@ -23,12 +23,14 @@ const NEEDING_RECOVERY: [Feature; 4] = [
 const WRITES_DURING_ENABLING_PERCENT: u32 = 35;
 
 impl Draw {
+    /// Whether the program has any use for point-in-time recovery.
+    pub fn needs_recovery(&self) -> bool {
+        NEEDING_RECOVERY.into_iter().any(|it| self.has(it))
+    }
+
     /// Turns point-in-time recovery on, if the program has any use for it. It then often saves a time to restore later.
     pub fn enable_recovery(&mut self, table: Name) {
-        let needs_recovery = NEEDING_RECOVERY
-            .into_iter()
-            .any(|feature| self.has(feature));
-        if !needs_recovery {
+        if !self.needs_recovery() {
             return;
         }
         let mut period_days = None;
@@ -77,7 +79,7 @@ impl Draw {
     }
 
     /// Returns whether the change was possible.
-    fn set_recovery_period(&mut self, table: Name, days: i64) -> bool {
+    pub fn set_recovery_period(&mut self, table: Name, days: i64) -> bool {
         let period_days = Some(days);
         self.try_apply(Configure(table, Setting::Recovery { period_days }))
     }

@@ -41,8 +41,9 @@ const SECOND_INDEX_EXTRA_UNITS: u64 = 100;
 
 /// The feature that a program needs for the *extras* of a table: its class, encryption, maxima, tags and deletion protection. The variant
 /// is named after only one of them. Users know it as "optional settings of tables".
-const EXTRAS_FEATURE: Feature = Feature::DeletionProtection;
-const STREAM_VIEWS: [&str; 4] = ["KEYS_ONLY", "OLD_IMAGE", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"];
+pub(super) const EXTRAS_FEATURE: Feature = Feature::DeletionProtection;
+pub(super) const STREAM_VIEWS: [&str; 4] =
+    ["KEYS_ONLY", "OLD_IMAGE", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"];
 const STANDARD: &str = "STANDARD";
 const INFREQUENT_ACCESS: &str = "STANDARD_INFREQUENT_ACCESS";
 /// What an index may project beside its keys.
@@ -75,7 +76,7 @@ impl Draw {
         definition
     }
 
-    fn global_index(&mut self, name: &'static str, table: &Definition) -> IndexDefinition {
+    pub fn global_index(&mut self, name: &'static str, table: &Definition) -> IndexDefinition {
         let group = self.world.group_key;
         let rank = self.world.rank_key;
         // An inverted index has the sort key of the table as its partition key, and the other way round.
@@ -274,7 +275,7 @@ impl Draw {
         (new != old).then_some(Setting::Capacity(new))
     }
 
-    fn switch_billing_mode(&mut self, definition: &mut Definition) {
+    pub fn switch_billing_mode(&mut self, definition: &mut Definition) {
         definition.capacity_units = match definition.capacity_units {
             Some(_) => None,
             None => Some(self.capacity_units()),
@@ -310,6 +311,12 @@ impl Draw {
 
     /// A change of the table's class, encryption or maxima. `None` for a restored or imported table, whose inherited settings are unknown.
     fn change_of_class_encryption_or_maxima(&mut self, name: Name) -> Option<Setting> {
+        let changes = self.changes_of_fields(name)?;
+        Some(Setting::Field(self.rng.one_of(&changes)))
+    }
+
+    /// One field of UpdateTable for each of the changes that [`Self::change_of_class_encryption_or_maxima`] chooses from.
+    pub fn changes_of_fields(&mut self, name: Name) -> Option<Vec<Value>> {
         let table = self.machine.state.table(name)?;
         if !table.comes_from_create_table() {
             return None;
@@ -334,7 +341,7 @@ impl Draw {
         if !table.definition().is_provisioned() {
             changes.push(json!({ "OnDemandThroughput": maxima }));
         }
-        Some(Setting::Field(self.rng.one_of(&changes)))
+        Some(changes)
     }
 }
 

@@ -154,7 +154,7 @@ impl Draw {
         self.try_apply(DeleteTable(table))
     }
 
-    fn unprotect(&mut self, table: Name) {
+    pub fn unprotect(&mut self, table: Name) {
         if self.is_protected(table) {
             self.apply(Configure(table, Setting::ToggleProtection));
         }

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use super::Draw;
 use super::hard::{HARD_NAMES, pairs};
 use super::scalars::random_text;
+use super::{Draw, everyday};
 use crate::attribute::{Attribute, Scalar};
 use crate::canonical::canonical;
 use crate::random::Random;
@@ -58,6 +58,8 @@ impl Draw {
         let hard = self.rng.one_of(&HARD_NAMES);
         if self.percent_chance_if_hard(40) {
             hard
+        } else if self.world.has_everyday_values && self.rng.chance(50) {
+            self.rng.one_of(&everyday::NAMES)
         } else {
             self.rng.one_of(&["a", "b", "c"])
         }
@@ -65,6 +67,9 @@ impl Draw {
 
     /// A value that a key can have.
     pub fn any_scalar(&mut self, kind: Scalar) -> Value {
+        if self.world.has_everyday_values {
+            return kind.value(self.rng.one_of(everyday::texts(kind)));
+        }
         let listed = self.rng.one_of(pairs(kind).as_flattened());
         if !self.percent_chance_if_hard(80) {
             kind.plain(self.rng.below(10))

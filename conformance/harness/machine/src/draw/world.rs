@@ -5,7 +5,7 @@ use lookback_traffic::rng::SeededRng;
 
 use super::bursts::{Burst, DELETED_ITEMS_MAX};
 use super::keys::KeyPool;
-use super::{Draw, ProgramPlan};
+use super::{Draw, ProgramPlan, everyday};
 use crate::attribute::Attribute;
 use crate::attribute::Scalar::{self, B, N, S};
 use crate::object::ImportEncoding;
@@ -65,6 +65,8 @@ pub(super) struct World {
     pub has_small_data: bool,
     /// Whether its items have [edge cases](super::hard) that a careless service alters or confuses.
     pub has_hard_values: bool,
+    /// Whether its items have the [names and values](super::everyday) of an everyday application.
+    pub has_everyday_values: bool,
     /// Whether it has requests that are rejected, and jobs that fail.
     pub has_rejections: bool,
     /// Whether writes race with DeleteTable and with the creation of indexes.
@@ -97,9 +99,38 @@ impl World {
             index_percent: index_percent(rng, plan),
             has_small_data: plan.has_small_data,
             has_hard_values: !rng.one_in(5) || plan.burst == Some(Burst::Keys),
+            has_everyday_values: false,
             has_rejections: plan.burst.is_none() && !rng.one_in(4),
             // One program in eight has such races.
             has_table_races: plan.number % 8 == 1,
+        }
+    }
+
+    /// The world of an ordinary program with this position in a rotation of key types. Its first two names begin alike.
+    pub fn everyday(rng: &mut SeededRng, rotation: u64) -> Self {
+        let mut names = rng.shuffled(FURTHER_TABLES.to_vec());
+        names.insert(rng.position_below(2), FIRST_TABLE);
+        let key_names = rng.one_of(&everyday::KEY_NAMES);
+        let first = rotation % KEY_TYPES.len() as u64;
+        let from_first = KEY_TYPES.into_iter().cycle().skip(first as usize);
+        let mut key_pools = Vec::new();
+        for types in from_first.step_by(KEY_TYPE_STRIDE).take(2) {
+            key_pools.push(KeyPool::everyday(rng, schema(key_names, types)));
+        }
+        Self {
+            names,
+            key_pools,
+            group_key: Attribute::new("g", rng.one_of(&[S, N])),
+            rank_key: Attribute::new("h", rng.one_of(&[S, N, B])),
+            expiry_name: EXPIRES,
+            other_expiry_name: EXPIRES,
+            folders: Vec::new(),
+            index_percent: rng.one_of(&[0, 25, INDEX_PERCENT]),
+            has_small_data: true,
+            has_hard_values: false,
+            has_everyday_values: true,
+            has_rejections: false,
+            has_table_races: false,
         }
     }
 
@@ -151,13 +182,16 @@ fn key_pools(rng: &mut SeededRng, plan: &ProgramPlan) -> Vec<KeyPool> {
     };
     let mut pools = Vec::new();
     for types in key_types {
-        let mut schema = Vec::new();
-        for (name, &kind) in names.into_iter().zip(types) {
-            schema.push(Attribute::new(name, kind));
-        }
-        pools.push(KeyPool::new(rng, schema, hard_pair_count));
+        pools.push(KeyPool::new(rng, schema(names, types), hard_pair_count));
     }
     pools
+}
+
+fn schema(names: [&'static str; 2], types: &[Scalar]) -> Vec<Attribute> {
+    let parts = names.into_iter().zip(types);
+    parts
+        .map(|(name, &kind)| Attribute::new(name, kind))
+        .collect()
 }
 
 /// The types of each key schema of a program.

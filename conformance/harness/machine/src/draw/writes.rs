@@ -155,17 +155,17 @@ impl Draw {
         }
     }
 
-    /// Sends a PartiQL statement that performs the update, inserts its result, or deletes the key.
-    fn send_statement(&mut self, table: Name, key: Item, update: ItemAction) {
+    pub fn can_send_statement(&self, key: &Item) -> bool {
         // For a service without PartiQL, the runner sends an equivalent request instead, but only in a case that recovers items. A failing
         // program may be cut off after any step, so a recovery has to come before the statement.
-        let has_recovered = self
-            .machine
-            .origins
-            .iter()
-            .any(|origin| origin.compares_items);
+        let has_recovered = self.machine.origins.iter().any(|it| it.compares_items);
         let has_usual_key_names = key.keys().eq(["pk", "sk"]);
-        if !has_recovered || !has_usual_key_names {
+        has_recovered && has_usual_key_names
+    }
+
+    /// Sends a PartiQL statement that performs the update, inserts its result, or deletes the key.
+    fn send_statement(&mut self, table: Name, key: Item, update: ItemAction) {
+        if !self.can_send_statement(&key) {
             return;
         }
         let old_item = None;

@@ -47,6 +47,19 @@ impl Backup {
         matches!(self.kind, BackupKind::System { period_days } if period_days < RETENTION_DAYS)
     }
 
+    /// For a SYSTEM backup, how much longer it is certain to last.
+    pub fn remaining_life_s(&self, now: Time) -> Option<i64> {
+        let BackupKind::System { period_days } = self.kind else {
+            return None;
+        };
+        Some(period_days * DAY_S - (now.s_max - self.created.s_max))
+    }
+
+    /// For a SYSTEM backup, how long it takes until it is certain to be gone. A service gets a day to remove one that has expired.
+    pub fn until_gone_s(&self, now: Time) -> i64 {
+        RETENTION_S + DAY_S + 1 - (now.s_min - self.created.s_min)
+    }
+
     pub fn existence(&self, now: Time) -> Existence {
         if let Some(deleted_s) = self.deleted_s {
             return if now.s_min - deleted_s > CHANGE_S_MAX {
@@ -55,18 +68,13 @@ impl Backup {
                 Existence::Uncertain
             };
         }
-        let BackupKind::System { period_days } = self.kind else {
+        let Some(remaining_life_s) = self.remaining_life_s(now) else {
             return Existence::Exists;
         };
-        let greatest_age_s = now.s_max - self.created.s_max;
-        let least_age_s = now.s_min - self.created.s_min;
-        let earliest_expiry_s = period_days * DAY_S;
-        // Allow a service a day to remove an expired backup.
-        let latest_expiry_s = RETENTION_S + DAY_S;
         // Rely on a SYSTEM backup only if it will last for two more jobs: one that may block its restore, and the restore itself.
-        if greatest_age_s + 2 * JOB_S_MAX < earliest_expiry_s {
+        if 2 * JOB_S_MAX < remaining_life_s {
             Existence::Exists
-        } else if least_age_s > latest_expiry_s {
+        } else if self.until_gone_s(now) <= 0 {
             Existence::Gone
         } else {
             Existence::Uncertain
@@ -97,6 +105,22 @@ impl MachineState {
         let mut numbers = self.existing_backups();
         numbers.retain(|&number| !self.backup(number).is_system());
         numbers
+    }
+
+    /// The SYSTEM backups that are certain to exist, oldest first.
+    pub fn system_backups(&self) -> Vec<Number> {
+        let mut numbers = self.existing_backups();
+        numbers.retain(|&number| self.backup(number).is_system());
+        numbers
+    }
+
+    /// The SYSTEM backups that are certain to have expired and to be gone, oldest first.
+    pub fn expired_backups(&self) -> Vec<Number> {
+        let is_expired = |&number: &Number| {
+            let backup = self.backup(number);
+            backup.is_system() && backup.existence(self.now) == Existence::Gone
+        };
+        (0..self.backups.len()).filter(is_expired).collect()
     }
 
     /// The SYSTEM backups that exist or not, depending on the expiry that the service has chosen. The oldest comes first.

@@ -13,6 +13,10 @@ use crate::time::{BAND_S, DAY_S, INSTANT_S, JOB_S_MAX, RETENTION_DAYS, RETENTION
 pub(crate) struct Window {
     /// When point-in-time recovery was turned on.
     pub since_s: i64,
+    /// The same time if every call is as slow as it may be.
+    since_s_max: i64,
+    /// Whether its start may have moved on, because it has been as long as its period.
+    pub may_have_slid: bool,
     pub period_days: i64,
     /// The instants that are inside the window on every correct service.
     pub instants: Vec<Number>,
@@ -20,9 +24,11 @@ pub(crate) struct Window {
 
 impl Window {
     /// A new window with the default period.
-    pub fn since(since_s: i64) -> Self {
+    pub fn since(since: Time) -> Self {
         Self {
-            since_s,
+            since_s: since.s_min,
+            since_s_max: since.s_max,
+            may_have_slid: false,
             period_days: RETENTION_DAYS,
             instants: Vec::new(),
         }
@@ -31,6 +37,7 @@ impl Window {
     /// Drops the instants that might leave the window before a job that starts now has ended. `times` has the time of every instant.
     pub fn drop_old_instants(&mut self, times: &[Time], now: Time) {
         let earliest_s = now.s_max + JOB_S_MAX - self.period_days * DAY_S;
+        self.may_have_slid |= self.since_s_max <= earliest_s;
         self.instants
             .retain(|&number| times.get(number).known("an instant").s_max > earliest_s);
     }
@@ -110,6 +117,28 @@ impl MachineState {
                 // Writes up to and including `restorable_s` are certain to be restored, so the doubt begins a second later.
                 from_s: restorable_s + 1,
                 to_s: self.now.s_min + INSTANT_S,
+            },
+        }
+    }
+
+    /// What a recovery of a table holds, if its time is `margin_s` after the earliest restorable one, and it may be off by `tolerance_s`.
+    pub fn snapshot_at_earliest_time(
+        &self,
+        name: Name,
+        margin_s: i64,
+        tolerance_s: i64,
+    ) -> Snapshot {
+        let window = self.window(name).known("a recovery window");
+        let start_s_max = match (window.may_have_slid, window.instants.first()) {
+            (false, _) => window.since_s + INSTANT_S,
+            (true, Some(&oldest)) => self.instant(oldest).s_min,
+            (true, None) => self.now.s_min,
+        };
+        Snapshot {
+            table: self.position(name),
+            interval: ReadInterval {
+                from_s: ReadInterval::around(window.since_s, tolerance_s).from_s,
+                to_s: ReadInterval::around(start_s_max + margin_s, tolerance_s).to_s,
             },
         }
     }

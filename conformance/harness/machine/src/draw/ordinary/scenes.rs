@@ -1,0 +1,234 @@
+//! The ordinary programs that are about much of one thing. They have no events, which would only make their failures slow to shrink.
+//!
+//! The counts just exceed round limits that a store may have.
+
+use super::captures::Capture;
+use super::lives::ITEM_COUNT;
+use super::writes::WRITE_KINDS;
+use crate::attribute::{Scalar, with_attributes};
+use crate::definition::{Definition, GLOBAL_INDEX, IndexDefinition, Projection};
+use crate::draw::Draw;
+use crate::draw::keys::KeyPool;
+use crate::draw::large::{large_ascii, large_text};
+use crate::object::ImportFormat;
+use crate::operation::Operation::{self, Await, DeleteTable, SeeExpiry, Wait};
+use crate::operation::{Export, ExportScope, Name, Setting};
+use crate::random::Random;
+use crate::sample::KEYS;
+use crate::time::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S};
+use crate::write::{ItemAction, LARGE};
+use crate::{Feature, Item, Known};
+
+pub(super) const SCENES: [fn(&mut Draw); 6] = [
+    Draw::every_kind_of_write_alone,
+    Draw::more_than_a_page,
+    Draw::more_than_a_thousand_items,
+    Draw::long_history,
+    Draw::many_brief_lives,
+    Draw::items_that_expire,
+];
+
+/// Together they exceed a page of 1 MB, even if its last item may be beyond that.
+const LARGE_TEXT_BYTES: [usize; 7] = [70_000, 330_000, 17_000, 270_000, 140_000, 270_000, 35_000];
+const MANY_ITEM_COUNT: u64 = 1_060;
+const MANY_PER_PARTITION: u64 = 130;
+/// A long history has so many versions of each of so many items.
+const VERSION_COUNT: usize = 270;
+const VERSIONED_ITEM_COUNT: u64 = 8;
+/// An odd interval is unlikely to coincide with that of a store's own snapshots.
+const CAPTURED_VERSION_INTERVAL: usize = 67;
+const BRIEF_LIFE_COUNT: usize = 13;
+
+impl Draw {
+    /// Creates a table that is billed on demand, so that much data is not throttled. It has a sort key, and perhaps a small index.
+    fn create_plain_table(&mut self) -> Name {
+        let pool = KeyPool::everyday(&mut self.rng, KEYS.to_vec());
+        self.world.key_pools.insert(0, pool);
+        let mut definition = Definition::of(&KEYS);
+        if self.has(Feature::GlobalIndexes) {
+            let mut index = IndexDefinition::global(GLOBAL_INDEX, vec![self.world.rank_key]);
+            index.projection = Projection::KeysOnly;
+            definition.indexes.push(index);
+        }
+        let table = self.unused_name();
+        self.apply(Operation::create_table(table, definition));
+        table
+    }
+
+    fn put_all(&mut self, table: Name, items: Vec<Item>) {
+        let puts: Vec<ItemAction> = items.into_iter().map(ItemAction::Put).collect();
+        self.send_batches(table, &puts);
+    }
+
+    /// Exports the present in both formats.
+    pub(super) fn export_as_json_and_ion(&mut self, table: Name) {
+        if !self.has(Feature::Exports) || !self.try_apply(Wait(BAND_S)) {
+            return;
+        }
+        let export = Export::plain(table, ExportScope::Present);
+        self.apply(Operation::Export(export));
+        if self.has(Feature::IonExports) {
+            self.apply(Operation::Export(export.in_format(ImportFormat::Ion)));
+        }
+        self.apply(Wait(BAND_S));
+    }
+
+    /// Deletes a table, and restores its SYSTEM backup and the backup of a capture.
+    fn delete_and_restore(&mut self, table: Name, capture: Option<Capture>) {
+        self.apply(DeleteTable(table));
+        let mut backups = self.state().system_backups();
+        backups.extend(capture.and_then(|it| it.backup));
+        self.restore_backups(backups);
+    }
+
+    /// A capture after each kind of write. A store that notes whether a table has changed has to notice each. This is also the longest
+    /// chain of backups, and has more jobs than an account may run at once.
+    fn every_kind_of_write_alone(&mut self) {
+        let table = self.create_plain_table();
+        self.create_with_schema(self.unused_name(), 0);
+        self.fill_and_turn_recovery_on(table, 2 * ITEM_COUNT);
+        self.capture_and_recover(table);
+        let mut captures = Vec::new();
+        for kind in self.rng.shuffled(WRITE_KINDS.to_vec()) {
+            if !self.write_kind(table, kind) {
+                continue;
+            }
+            let seconds = self.any_duration_s(DAY_S);
+            self.apply(Wait(seconds));
+            let capture = self.capture(table).known("a capture");
+            self.recover_latest(capture);
+            captures.push(capture);
+        }
+        for capture in self.rng.sample(captures, 2 * ITEM_COUNT) {
+            self.recover_capture(capture);
+        }
+        self.draw_aftermath(table);
+    }
+
+    fn more_than_a_page(&mut self) {
+        let table = self.create_plain_table();
+        self.stock(table, ITEM_COUNT);
+        let per_partition = 4;
+        let mut items = self.numbered_items(&KEYS, LARGE_TEXT_BYTES.len() as u64, per_partition);
+        for (position, (item, bytes)) in items.iter_mut().zip(LARGE_TEXT_BYTES).enumerate() {
+            let text = match position {
+                0 | 1 => large_text(position, bytes),
+                _ => large_ascii(bytes),
+            };
+            item.insert(LARGE.to_owned(), Scalar::S.value(&text));
+        }
+        let mut late_items = items.split_off(LARGE_TEXT_BYTES.len() / 2);
+        self.put_all(table, items);
+        self.turn_recovery_on(table);
+        self.put_all(table, late_items.clone());
+        let capture = self.capture(table).known("a capture");
+        // A store that keeps large values apart must not release one that a capture still needs.
+        if let Some(mut item) = late_items.pop() {
+            item.insert(LARGE.to_owned(), Scalar::S.value(&large_ascii(20_000)));
+            self.put_all(table, vec![item]);
+        }
+        self.recover_capture(capture);
+        self.export_as_json_and_ion(table);
+        self.delete_and_restore(table, Some(capture));
+    }
+
+    fn more_than_a_thousand_items(&mut self) {
+        let table = self.create_plain_table();
+        let mut items = self.numbered_items(&KEYS, MANY_ITEM_COUNT, MANY_PER_PARTITION);
+        for item in &mut items {
+            item.remove(self.world.group_key.name);
+        }
+        self.turn_recovery_on(table);
+        let before = self.capture(table).known("a capture");
+        self.put_all(table, items.clone());
+        let after = self.capture(table).known("a capture");
+        // In a store that keeps tombstones, a whole page then has no item.
+        let deleted = items.iter().skip(ITEM_COUNT).take(ITEM_COUNT * ITEM_COUNT);
+        let deletions: Vec<ItemAction> = deleted.cloned().map(ItemAction::Delete).collect();
+        self.send_batches(table, &deletions);
+        self.recover_capture(before);
+        self.recover_capture(after);
+        if self.needs_recovery() {
+            // Now the items are older than the history.
+            self.apply(Operation::Configure(table, Setting::NoRecovery));
+            self.turn_recovery_on(table);
+            let capture = self.capture(table).known("a capture");
+            self.recover_capture(Capture {
+                backup: None,
+                ..capture
+            });
+        }
+        self.delete_and_restore(table, Some(after));
+    }
+
+    fn long_history(&mut self) {
+        let table = self.create_plain_table();
+        self.fill_and_turn_recovery_on(table, ITEM_COUNT);
+        let items = self.numbered_items(&KEYS, VERSIONED_ITEM_COUNT, MANY_PER_PARTITION);
+        let mut captures = Vec::new();
+        // Only a recovery window keeps every version.
+        let version_count = if self.needs_recovery() {
+            VERSION_COUNT
+        } else {
+            0
+        };
+        for version in 0..version_count {
+            let number = Scalar::N.plain(version as u64);
+            let versions = items
+                .iter()
+                .map(|it| with_attributes(it, [("n", number.clone())]));
+            self.put_all(table, versions.collect());
+            if version % CAPTURED_VERSION_INTERVAL == 0 {
+                self.write_any_kind(table);
+                captures.extend(self.capture(table));
+            }
+        }
+        self.wait_between(DAY_S, 3 * DAY_S);
+        self.write_any_kind(table);
+        for &capture in &captures {
+            self.recover_capture(capture);
+        }
+        self.delete_and_restore(table, captures.pop());
+    }
+
+    /// Many tables that come and go, some of them empty, and most under one name.
+    fn many_brief_lives(&mut self) {
+        let names = self.world.names.clone();
+        let usual_name = self.unused_name();
+        for life in 0..BRIEF_LIFE_COUNT {
+            let name = self.perhaps_one_of(30, &names).unwrap_or(usual_name);
+            self.live_briefly(name, life % 4);
+            let seconds = self.any_duration_s(DAY_S);
+            self.apply(Wait(seconds));
+        }
+        self.look_for_backups();
+        self.restore_backups(self.state().existing_backups());
+        self.follow_system_backups();
+        self.restore_some_backups(3);
+    }
+
+    /// A deletion by the time to live is a write like any other. And an item that a capture holds comes back, even after its time.
+    fn items_that_expire(&mut self) {
+        if !self.has(Feature::TimeToLive) {
+            return;
+        }
+        let table = self.create_plain_table();
+        self.fill_and_turn_recovery_on(table, ITEM_COUNT);
+        self.toggle_time_to_live(table);
+        let key = self.put_expiring_item(table, DAY_S).known("a table");
+        self.put_expiring_item(table, 2 * DAY_S);
+        self.put_expiring_item(table, 20 * DAY_S);
+        let before = self.capture(table).known("a capture");
+        self.recover_latest(before);
+        self.apply(Wait(2 * DAY_S + EXPIRY_WAIT_S + HOUR_S));
+        self.apply(SeeExpiry { table, key });
+        self.capture_and_recover(table);
+        self.recover_capture(before);
+
+        self.put_expiring_item(table, DAY_S);
+        let last = self.capture(table);
+        self.delete_and_restore(table, last);
+        self.apply_all([Await, Wait(20 * DAY_S)]);
+        self.restore_backups(self.state().existing_backups());
+    }
+}
