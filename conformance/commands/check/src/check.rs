@@ -4,7 +4,7 @@
 mod catalogue;
 mod expectation_file;
 mod parallel;
-mod promises;
+pub(crate) mod promises;
 mod selection;
 mod smoke;
 

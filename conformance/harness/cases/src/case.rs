@@ -36,7 +36,8 @@ use std::ops::{Deref, DerefMut};
 
 use serde_json::Value;
 
-use crate::program::{Program, ProgramKind};
+use crate::json::Json;
+use crate::program::{GENERATED, Program, ProgramKind};
 pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
 pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 
@@ -80,6 +81,24 @@ impl DerefMut for Case {
 }
 
 impl Case {
+    /// The case of a program that Lookback has drawn.
+    pub fn of_program(program: Program, title: String) -> Self {
+        let mut source = program.file();
+        source.set("title", title.as_str());
+        source.set("clauses", program.clauses.clone());
+        Self {
+            program,
+            source,
+            title,
+            ..Self::default()
+        }
+    }
+
+    /// Whether it has much more than its failure can need, so that only shrinking tells what that is.
+    pub fn is_long_history(&self) -> bool {
+        self.id.starts_with(GENERATED) || generated::history::is_history_id(&self.id)
+    }
+
     pub fn program(&self) -> &Program {
         &self.program
     }
@@ -109,7 +128,7 @@ impl Case {
 
     /// Its steps as they are written in its file.
     pub fn written_steps(&self) -> &[Value] {
-        crate::json::Json::list(&self.source, "steps")
+        self.source.list("steps")
     }
 }
 

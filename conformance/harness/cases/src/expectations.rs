@@ -34,6 +34,7 @@ pub use crate::case::OWN;
 use crate::corpus::{CorpusError, Source};
 use crate::finding::{Findings, Tier};
 use crate::stored::reason::kind_of;
+use crate::program::GENERATED;
 use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseResult, Verdict};
 use crate::words;
@@ -101,6 +102,15 @@ pub struct Expected {
     pub reason: String,
 }
 
+/// Whether an entry is about a case that no longer exists. `known` are the ids of the catalogue, and of what this run has added to it.
+fn is_gone(id: &str, known: &BTreeSet<&str>) -> bool {
+    if id.starts_with(OWN) || known.contains(id) {
+        return false;
+    }
+    // Only a run that draws programs can tell that it no longer draws this one.
+    !id.starts_with(GENERATED) || known.iter().any(|it| it.starts_with(GENERATED))
+}
+
 impl Expectations {
     /// An empty file for `path`. It is named after the `target`, or else after the file.
     pub fn empty(path: &Path, target: Option<&str>) -> Self {
@@ -159,8 +169,7 @@ impl Expectations {
     /// their files may just not be part of this run.
     pub fn unknown_among(&self, known: &BTreeSet<&str>) -> Vec<&str> {
         let ids = self.expectations.keys().map(String::as_str);
-        ids.filter(|id| !known.contains(id) && !id.starts_with(OWN))
-            .collect()
+        ids.filter(|id| is_gone(id, known)).collect()
     }
 
     /// The names of the targets that have an expectation file in the corpus.
@@ -194,8 +203,7 @@ impl Expectations {
         today: &str,
     ) {
         let previous_entries = self.expectations.clone();
-        self.expectations
-            .retain(|id, _| id.starts_with(OWN) || ids.contains(id.as_str()));
+        self.expectations.retain(|id, _| !is_gone(id, ids));
         self.note_catalogue(ids);
         for run in self.without_doubtful_passes(runs, cases).iter() {
             let is_known_failure = self.listed_verdict(&run.id) == Verdict::Fail;

@@ -25,7 +25,7 @@ use crate::json::Json;
 use crate::margins::{EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S};
 pub use action::{Action, Call, Each, Group, Overlap, Restart, Round};
 pub use circumstances::{Circumstances, DAY_S};
-pub use kind::ProgramKind;
+pub use kind::{GENERATED, ProgramKind};
 pub(crate) use templates::Templates;
 
 /// The steps of a case, and what they need. A field that a case file also has means the same as there (`docs/cases.md`).

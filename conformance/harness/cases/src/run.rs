@@ -130,6 +130,10 @@ impl Shared {
         Self { recorder, ..self }
     }
 
+    pub fn recorder(&self) -> Option<&Recorder> {
+        self.recorder.as_deref()
+    }
+
     /// Names the resources of all cases with this prefix and a shared counter, instead of [`Options::prefix`], so that one
     /// clean-up by prefix covers many batches.
     #[must_use]

@@ -12,6 +12,7 @@
 
 mod operations;
 
+use lookback_cases::finding::{Finding, Kind};
 use lookback_cases::program::{Action, Call};
 use serde_json::json;
 
@@ -74,6 +75,19 @@ impl Feature {
         let mut machine = Machine::new(Purpose::Probe, state);
         machine.advance_where_possible(self.operations_on_real_clock());
         machine.into_script()
+    }
+
+    /// Whether a finding of its probe counts against the feature.
+    pub fn is_broken_by(self, finding: &Finding) -> bool {
+        match finding.kind {
+            // The items never came back, or could not be compared.
+            Kind::NotReturned | Kind::NotCompared => true,
+            // `Listed` means that an item or a record which a step lists is wrong. Unless the feature is a path, that always counts.
+            Kind::Listed { .. } if !self.is_path() => true,
+            // Any other finding counts only if a path is blamed for it. For example, a backup is not broken if it has faithfully copied an
+            // item that was already wrong in its table.
+            _ => finding.blamed.path().is_some(),
+        }
     }
 
     /// On a real clock, the probe of a setting takes no backup, because that would need a wait of a minute.

@@ -78,7 +78,7 @@ pub fn spelled_out(case: &Case) -> Option<Case> {
 pub fn sequence(case: &Case, last: Option<usize>) -> Option<Sequence> {
     let is_saved_finding = case.found().is_some();
     let is_generated = case.kind().is_data_case() || case.has_generated_data() || is_saved_finding;
-    let is_handwritten = !is_generated && !case.clauses.is_empty();
+    let is_handwritten = !is_generated && !case.is_long_history() && !case.clauses.is_empty();
     of_program(case, last, is_handwritten)
 }
 

@@ -7,7 +7,10 @@
 //! | the *symptom*: what goes wrong | an import ends as FAILED | `symptom` |
 //! | the *trigger*: what the failure needs | with Delimiter | `trigger`, `request`, `value` |
 //! | the error | ItemValidationError | this one |
+//!
+//! The reason of a broken promise has the same symptom, after all that its `history` needs.
 
+mod history;
 pub mod request;
 mod symptom;
 mod trigger;

@@ -1,7 +1,17 @@
-//! DynamoDB's promises, and the cases of `--profile promises`.
+//! DynamoDB's promises, and what `--profile promises` runs.
 //!
-//! Each promise with a recovery path takes the ordinary history through it, once as fast as a real clock allows and once over weeks.
-//! Short cases come before those, because they tell a failure best. `conformance/tests/promises` has the defects that they must show.
+//! The cases of `corpus/promises.json` come first, because they tell a failure best. Generated programs then try to break the promises
+//! that still stand. `conformance/tests/promises` has the defects that the cases must show.
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `generated` | makes a case of each program of the state machine, with an id from which it can be drawn again |
+//! | `search` | decides which of them run |
+//! | `damage` | says which recovery path a finding of such a program counts against |
+
+pub(crate) mod damage;
+pub(crate) mod generated;
+pub(crate) mod search;
 
 use std::sync::LazyLock;
 

@@ -6,6 +6,7 @@ use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::{Corpus, CorpusError};
 use lookback_cases::expectations::OWN;
 use lookback_cases::finding::Tier;
+use lookback_cases::program::GENERATED;
 use lookback_command::CommandError;
 use wildmatch::WildMatch;
 
@@ -73,7 +74,7 @@ impl Selection {
             && self.level.is_none_or(is_of_level)
             && self.smoke.as_ref().is_none_or(|it| it.includes(case))
             && self.gate.as_ref().is_none_or(|it| it.gate_includes(case))
-            && (!self.is_of_promises || Promise::is_sampled(&case.id))
+            && (!self.is_of_promises || Promise::is_sampled(&case.id) || case.id.starts_with(GENERATED))
             && Tier::of_case(case) <= self.tier
             && self.passes_filters(&case.id)
     }

@@ -57,7 +57,7 @@ const REPORTS: &str = "Reports";
 const MODEL: &str = "Reference model, where no endpoint is given";
 
 /// The options of `check` that choose a model or a recording in place of a service.
-const NO_SERVICE: [&str; 4] = ["replay", "in_process", "choices", "seed"];
+const NO_SERVICE: [&str; 3] = ["replay", "in_process", "choices"];
 
 /// The options of `lookback check`.
 #[derive(Clone, Debug, Default, Args)]
@@ -71,7 +71,7 @@ pub struct CheckArgs {
     pub at: At,
     /// Start the service with this command; Lookback sets {port} and moves its clock
     #[arg(long, value_name = "COMMAND", value_parser = start_command, display_order = 0)]
-    #[arg(conflicts_with_all = ["endpoint", "clock_url", "aws", "resume", "replay", "in_process", "choices", "seed"])]
+    #[arg(conflicts_with_all = ["endpoint", "clock_url", "aws", "resume", "replay", "in_process", "choices"])]
     pub start_cmd: Option<String>,
     /// The build to compare with
     #[command(flatten)]
@@ -227,8 +227,8 @@ pub struct CheckArgs {
     /// How the model decides what the documentation leaves open
     #[arg(long, value_enum, conflicts_with_all = ["endpoint", "aws"], help_heading = MODEL)]
     pub choices: Option<ChoiceMode>,
-    /// The seed for --choices adversarial
-    #[arg(long, value_name = "N", conflicts_with_all = ["endpoint", "aws"], help_heading = MODEL)]
+    /// The seed of the programs that --profile promises generates, and of --choices adversarial [default: 0]
+    #[arg(long, value_name = "N", conflicts_with = "baseline_build", help_heading = CASES)]
     pub seed: Option<u64>,
 }
 

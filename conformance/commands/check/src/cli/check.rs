@@ -1,6 +1,7 @@
 //! `lookback check`: runs the selected cases, prints the report, and returns its exit status.
 
 mod against;
+mod candidates;
 mod case_files;
 mod clock;
 mod conclusion;
@@ -8,11 +9,13 @@ mod disagreement;
 mod evidence;
 mod execute;
 mod failed;
+mod generated;
 mod incidents;
 mod options;
 mod output;
 mod own_cases;
 mod pytest;
+mod reasons;
 mod replay;
 mod rerun;
 mod results;
@@ -22,6 +25,7 @@ use std::sync::Arc;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{Corpus, Source};
+use lookback_cases::program::GENERATED;
 use lookback_cases::resume::{ResumeStore, invocation};
 use lookback_cases::run::{CaseResult, Options, UnsupportedCapabilities};
 use lookback_command::{
@@ -47,6 +51,7 @@ pub async fn run(
     args: &CheckArgs,
     soak: impl Future<Output = Result<u8, CommandError>>,
 ) -> Result<u8, CommandError> {
+    args.check_seed()?;
     let case_files = case_files::find(&args.case_files)?;
     let corpus_source = Source::find(args.corpus.as_deref())?;
     let (mut corpus, selection) = args.select(&corpus_source, &case_files)?;
@@ -88,9 +93,14 @@ pub async fn run(
         Ok(None) => return Ok(INTERRUPTED),
         Err(error) => return check.end_early(error, check.incidents.incidents()),
     };
-    let results = match check.run_cases(&setup, signals).await {
+    let mut results = match check.run_cases(&setup, signals).await {
         Ok(results) => results,
         Err(error) => return check.end_early(error, check.incidents.incidents()),
+    };
+    let corpus = generated::added_to(&corpus, std::mem::take(&mut results.generated));
+    let mut check = CheckCommand {
+        corpus: &corpus,
+        ..check
     };
     let status = check.report(&setup, results, soak).await;
     if let Some(server) = setup.embedded_server {
@@ -159,6 +169,10 @@ impl<'a> CheckCommand<'a> {
         }
         if let Some(resume_store) = &resume_store {
             cases = invocation::unjudged(resume_store, corpus, &cases);
+        }
+        if generated::are_drawn(selection, corpus) {
+            // The probes that an earlier invocation has not finished are drawn again.
+            cases.retain(|case| !case.id.starts_with(GENERATED));
         }
         Ok(Self {
             args,

@@ -75,6 +75,11 @@ impl Progress {
         }
     }
 
+    /// Adds cases that were not known at the start.
+    pub fn add_cases(&self, count: usize) {
+        self.bar.progress_bar.inc_length(count as u64);
+    }
+
     /// Counts a finished case.
     pub fn record_finished_case(&mut self, run: &CaseResult) {
         self.failed += usize::from(run.verdict == Verdict::Fail);

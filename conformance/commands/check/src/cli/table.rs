@@ -22,11 +22,10 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
     let (mut result_columns, mut recovery_rows) = (Vec::new(), Vec::new());
     let mut of_promises = Vec::new();
     for path in &args.reports {
-        let mut report = ReportFile::read(path)?.judged_if_complete();
+        let report = ReportFile::read(path)?.judged_if_complete();
         result_columns.push(Column::from(&report));
         recovery_rows.push(PathsRow::of_judged(&corpus, &report));
         if report.profile == promises::PROFILE {
-            report.promises = promises::rows(&corpus, &report);
             of_promises.push(report);
         }
     }

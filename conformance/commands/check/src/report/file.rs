@@ -5,6 +5,7 @@ use std::path::Path;
 use lookback_cases::finding::Tier;
 use lookback_command::CommandError;
 
+use super::promises::StoredRow;
 use super::{Report, stored};
 
 /// A report that was read from a file.
@@ -46,6 +47,11 @@ impl ReportFile {
             .get("found")
             .and_then(|it| serde::Deserialize::deserialize(it).ok());
         stored::restore_found(&mut report.cases, found.unwrap_or_default());
+        let rows: Option<Vec<StoredRow>> = fields
+            .get("promises")
+            .and_then(|it| serde::Deserialize::deserialize(it).ok());
+        let rows = rows.into_iter().flatten();
+        report.promises = rows.filter_map(StoredRow::into_row).collect();
         Ok(Self {
             report,
             // Only releases that list every difference write an `outcome` field.

@@ -10,22 +10,28 @@
 //! | that is not optional needs what the test setup lacks, such as a movable clock | not judged, which gives status 3 if no other case has judged a part of it |
 //!
 //! Otherwise the promise is kept, and its row names the optional cases that were left out. Of several cases with the same answer, the
-//! plainest gives the reason.
+//! plainest gives the reason. A row that is left standing then depends on the [`generated`] programs, and a failure of a long history
+//! gets its reason from [shrinking](Shrunk).
 
 mod breach;
 mod formats;
+mod generated;
+mod shrunk;
+
+use std::collections::BTreeSet;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::{Finding, Verdict};
+use lookback_cases::finding::{Finding, RecoveryPath, Verdict};
 use lookback_cases::verdict::Throttles;
 use lookback_cases::verdict::reason::{Prerequisite, Reason, ReasonKind};
 use lookback_cases::words;
 use lookback_client::Need;
 use lookback_command::counted;
 use lookback_gate::evidence::{Coverage, Evidence};
+use lookback_reporting::story::Story;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::causes::most_important;
 use super::{CaseReport, Outcome, Report};
@@ -33,6 +39,7 @@ use crate::check::{Promise, Sampled};
 use breach::Breach;
 pub(crate) use formats::junit_tests;
 pub use formats::{MARKS, markdown, section, text};
+pub use shrunk::Shrunk;
 
 /// The name of the profile.
 pub const PROFILE: &str = "promises";
@@ -40,7 +47,7 @@ pub const PROFILE: &str = "promises";
 const REAL_WAIT_S_MAX: f64 = 3600.0;
 
 /// What a run has shown of a promise.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "PromiseAnswer")]
 pub enum Answer {
@@ -78,19 +85,71 @@ pub struct PromiseRow {
     pub reason: Option<String>,
     /// The id of the case that has broken it, or that another defect or a time-out has stopped.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub case: Option<&'static str>,
+    pub case: Option<String>,
     /// What was not tested of a promise that is kept.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub left_out: Vec<&'static str>,
-    /// What the service has done where the promise leaves it a choice.
+    pub left_out: Vec<String>,
+    /// What the service has done where the promise leaves it a choice, and other defects that its programs have met.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub seen: Vec<&'static str>,
+    pub seen: Vec<String>,
     /// Whether it is not judged only because the test setup leaves out a part, and the rest is kept.
     #[serde(skip)]
     is_partly_kept: bool,
+    /// The finding of `case` that has broken it.
+    #[serde(skip)]
+    pub breach: Option<Box<Finding>>,
+    /// That failure after shrinking.
+    #[serde(skip)]
+    story: Option<Story>,
+}
+
+/// What a table needs of a row in a JSON report.
+#[derive(Deserialize)]
+pub(super) struct StoredRow {
+    id: String,
+    answer: Answer,
+    reason: Option<String>,
+}
+
+impl StoredRow {
+    /// `None` if this release does not know the promise.
+    pub(super) fn into_row(self) -> Option<PromiseRow> {
+        let promise = Promise::all().iter().find(|it| it.id == self.id)?;
+        Some(PromiseRow::new(promise, self.answer, self.reason))
+    }
 }
 
 impl PromiseRow {
+    fn new(promise: &'static Promise, answer: Answer, reason: Option<String>) -> Self {
+        Self {
+            id: &promise.id,
+            text: &promise.text,
+            clauses: &promise.clauses,
+            answer,
+            reason,
+            case: None,
+            left_out: Vec::new(),
+            seen: Vec::new(),
+            is_partly_kept: false,
+            breach: None,
+            story: None,
+        }
+    }
+
+    /// Whether a generated program could still break it.
+    pub fn is_open(&self) -> bool {
+        matches!(self.answer, Answer::Kept | Answer::NotJudged)
+    }
+
+    /// Replaces what the row says, because a case has shown more.
+    pub(super) fn overrule(&mut self, answer: Answer, reason: String, case: Option<&str>) {
+        self.answer = answer;
+        self.reason = Some(reason);
+        self.case = case.map(str::to_owned);
+        self.left_out.clear();
+        self.is_partly_kept = false;
+    }
+
     /// Whether it gives status 3.
     fn is_inconclusive(&self) -> bool {
         self.answer == Answer::NotJudged && !self.is_partly_kept
@@ -129,7 +188,23 @@ impl PromiseSign {
     }
 }
 
-/// The row of each promise.
+/// The row of each promise, from all cases and generated programs of a report.
+pub fn whole_rows(corpus: &Corpus, report: &Report, shrunk: &[Shrunk]) -> Vec<PromiseRow> {
+    let mut rows = rows(corpus, report);
+    generated::add(&mut rows, corpus, report, shrunk);
+    for row in &mut rows {
+        shrunk::add(row, shrunk);
+    }
+    rows
+}
+
+/// The paths of the promises that a generated program could still break.
+pub fn open_paths(rows: &[PromiseRow]) -> BTreeSet<RecoveryPath> {
+    let open = rows.iter().zip(Promise::all()).filter(|(row, _)| row.is_open());
+    open.filter_map(|(_, promise)| promise.path).collect()
+}
+
+/// The row of each promise, as far as the cases of its sample decide it.
 pub fn rows(corpus: &Corpus, report: &Report) -> Vec<PromiseRow> {
     let rows = Promise::all().iter().map(|it| row(corpus, report, it));
     rows.collect()
@@ -139,7 +214,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     let (mut counted, mut left_out) = (Vec::new(), Vec::new());
     for sampled in &promise.sample {
         match shown(corpus, report, promise, sampled) {
-            shown if sampled.is_optional && shown.has_not_run() => left_out.push(&*sampled.about),
+            shown if sampled.is_optional && shown.has_not_run() => left_out.push(sampled.about.clone()),
             PromiseSign::Broken(mut how)
                 if let Some(when) = &sampled.when
                     && counted.iter().all(|(_, it)| *it == PromiseSign::Kept) =>
@@ -159,8 +234,10 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     });
     let has_kept_part = counted.iter().any(|(_, shown)| *shown == PromiseSign::Kept);
     let deciding = counted.into_iter().min_by_key(|(_, shown)| shown.rank());
+    let mut breach = None;
     let (answer, reason, case) = match deciding {
         Some((it, PromiseSign::Broken(how))) => {
+            breach = Some(how.finding);
             let words = cause.filter(|_| how.is_count).unwrap_or(how.words);
             (Answer::Broken, Some(words), Some(&*it.case))
         }
@@ -178,16 +255,14 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     if answer != Answer::Kept {
         left_out.clear();
     }
+    let seen = choices(report, promise, false).into_iter();
     PromiseRow {
-        id: &promise.id,
-        text: &promise.text,
-        clauses: &promise.clauses,
-        answer,
-        reason,
-        case,
+        case: case.map(str::to_owned),
         left_out,
-        seen: choices(report, promise, false),
+        seen: seen.map(str::to_owned).collect(),
         is_partly_kept: answer == Answer::NotJudged && case.is_none() && has_kept_part,
+        breach,
+        ..PromiseRow::new(promise, answer, reason)
     }
 }
 
@@ -228,10 +303,7 @@ pub fn add_throttles(rows: &mut [PromiseRow], throttles: &Throttles) {
         }
         _ => return,
     };
-    row.answer = answer;
-    row.reason = Some(reason);
-    row.case = None;
-    row.left_out.clear();
+    row.overrule(answer, reason, None);
 }
 
 fn shown(corpus: &Corpus, report: &Report, promise: &Promise, sampled: &Sampled) -> PromiseSign {
@@ -247,7 +319,7 @@ fn shown(corpus: &Corpus, report: &Report, promise: &Promise, sampled: &Sampled)
     known.retain(|it| !breach::is_of_restore_limit(it));
     let is_new = |breach: &&&Finding| !known.iter().any(|it| breach::are_alike(breach, it));
     if let Some(breach) = breaches.iter().find(is_new) {
-        let how = breach::reason(promise, sampled, case, breach);
+        let how = breach::reason(promise, sampled.otherwise.as_deref(), case, breach);
         return match run.is_weak() {
             true => PromiseSign::Stopped(format!("{}, which may be allowed", how.words)),
             false => PromiseSign::Broken(how),

@@ -37,16 +37,32 @@ impl RecoveryPath {
     /// The kind of restore, export or import that a step starts; `None` for other steps, and if the step expects an error.
     pub fn started_by(program: &Program, step: &Action) -> Option<Self> {
         let call = step.call().filter(|_| !step.wants_error())?;
-        // A restore uses a SYSTEM backup if the case creates no backup itself, or takes the ARN from a listing of SYSTEM backups.
+        let starts_job = ["Restore", "Export", "Import"]
+            .iter()
+            .any(|verb| call.call.starts_with(verb));
+        starts_job.then(|| Self::served_by(program, step))?
+    }
+
+    /// The path that a step belongs to: it makes, finds or recovers a backup, a time or an export, or imports a table.
+    pub fn served_by(program: &Program, step: &Action) -> Option<Self> {
+        if let Action::Export(_) = step {
+            return Some(Self::Export);
+        }
+        let (operation, input) = step.request()?;
+        // A backup is a SYSTEM backup if the case creates none itself, or takes the ARN from a listing of SYSTEM backups.
         let is_system =
-            || !program.has_call("CreateBackup") || uses_listed_system_backup(program, &call.input);
-        let is_incremental = || call.input.is("ExportType", "INCREMENTAL_EXPORT");
-        match call.call.as_str() {
-            "RestoreTableFromBackup" if is_system() => Some(Self::SystemBackup),
-            "RestoreTableFromBackup" => Some(Self::Backup),
+            || !program.has_call("CreateBackup") || uses_listed_system_backup(program, input);
+        match operation {
+            "ListBackups" if input.is("BackupType", "SYSTEM") => Some(Self::SystemBackup),
+            "RestoreTableFromBackup" | "DescribeBackup" if is_system() => Some(Self::SystemBackup),
+            "RestoreTableFromBackup" | "DescribeBackup" | "CreateBackup" | "ListBackups" => {
+                Some(Self::Backup)
+            }
             "RestoreTableToPointInTime" => Some(Self::PointInTime),
-            "ExportTableToPointInTime" if is_incremental() => Some(Self::Incremental),
-            "ExportTableToPointInTime" => Some(Self::Export),
+            "ExportTableToPointInTime" if input.is("ExportType", "INCREMENTAL_EXPORT") => {
+                Some(Self::Incremental)
+            }
+            "ExportTableToPointInTime" | "DescribeExport" => Some(Self::Export),
             "ImportTable" => Some(Self::Import),
             _ => None,
         }

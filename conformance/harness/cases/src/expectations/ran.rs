@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Expectations, OWN};
+use super::{Expectations, OWN, is_gone};
 use crate::case::Case;
 use crate::verdict::{CaseResult, Verdict};
 
@@ -119,8 +119,7 @@ impl Expectations {
             self.not_run = built_in.map(|id| (*id).to_owned()).collect();
         }
         self.not_run.retain(|id| ids.contains(id.as_str()));
-        self.ran
-            .retain(|id, _| id.starts_with(OWN) || ids.contains(id.as_str()));
+        self.ran.retain(|id, _| !is_gone(id, ids));
     }
 
     /// Records that a case ran. `is_conclusive`: its entry now states the result of this run.

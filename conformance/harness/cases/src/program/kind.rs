@@ -1,5 +1,8 @@
 //! The kinds of program, which some rules of the runner and of the reports tell apart.
 
+/// How the ids begin of the programs that `check` draws for the promises. The catalogue has none of them.
+pub const GENERATED: &str = "generated/";
+
 /// What a program is for. It follows from the id of its case, so a case has the same kind whenever it is loaded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ProgramKind {

@@ -21,6 +21,7 @@ use super::redact::Redactor;
 use crate::case::Case;
 use crate::finding::Verdict;
 use crate::gzip;
+use crate::program::GENERATED;
 use crate::sync::lock;
 use crate::verdict::CaseResult;
 
@@ -86,7 +87,7 @@ pub struct Recorder {
     /// The prefix of the run's resource names.
     prefix: String,
     /// The JSON of each case, by id.
-    sources: BTreeMap<String, String>,
+    sources: Mutex<BTreeMap<String, String>>,
     output: Mutex<(File, Redactor)>,
     error: OnceLock<String>,
 }
@@ -115,16 +116,21 @@ impl Recorder {
         let file =
             encode_line(path, &header).and_then(|line| lookback_command::create(path, &line));
         let file = file.map_err(|error| CommandError::unwritable(path, error))?;
-        Ok(Arc::new(Self {
+        let recorder = Self {
             path: path.to_owned(),
             prefix: header.prefix,
-            sources: cases
-                .iter()
-                .map(|it| (it.id.clone(), it.source.to_string()))
-                .collect(),
+            sources: Mutex::default(),
             output: Mutex::new((file, Redactor::new(caller_arn, &header.other_account))),
             error: OnceLock::new(),
-        }))
+        };
+        recorder.add_cases(cases);
+        Ok(Arc::new(recorder))
+    }
+
+    /// Keeps the text of cases that are about to run, so that their entries can carry it.
+    pub fn add_cases(&self, cases: &[&Case]) {
+        let sources = cases.iter().map(|it| (it.id.clone(), it.source.to_string()));
+        lock(&self.sources).extend(sources);
     }
 
     /// Redacts and writes the events of a case. `is_target_broken` means that the target was found to be broken after the case
@@ -153,8 +159,8 @@ impl Recorder {
             let (file, redactor) = &mut *lock(&recorder.output);
             super::foreign::hide(&mut entry.events, &recorder.prefix);
             redactor.redact_events(&mut entry.events, &case_text);
-            let source = recorder.sources.get(&entry.case);
-            let source = source.map(|it| RawValue::from_string(redactor.mask_accounts(it)));
+            let source = lock(&recorder.sources).get(&entry.case).cloned();
+            let source = source.map(|it| RawValue::from_string(redactor.mask_accounts(&it)));
             entry.source = source.transpose()?;
             entry.invalid_reason = entry
                 .invalid_reason
@@ -257,6 +263,21 @@ impl Recording {
             return Err(lines.error("a time limit is negative"));
         }
         Ok(Self { header, lines })
+    }
+
+    /// The ids of the generated programs in a recording. Its header lacks them, because they are drawn during the run.
+    ///
+    /// # Errors
+    /// The file is unreadable or damaged.
+    pub fn generated_ids(path: &Path) -> Result<BTreeSet<String>, CommandError> {
+        let mut recording = Self::open(path)?;
+        let mut ids = BTreeSet::new();
+        while let Some(entry) = recording.next_entry()? {
+            if entry.case.starts_with(GENERATED) {
+                ids.insert(entry.case);
+            }
+        }
+        Ok(ids)
     }
 
     /// The ids of the cases that the recorded run selected.

@@ -17,6 +17,7 @@ use super::{CreatedResources, carried};
 use crate::case::Case;
 use crate::corpus::Corpus;
 use crate::finding::{Findings, Verdict};
+use crate::program::GENERATED;
 use crate::stored::resume::{is_unchanged, migrate};
 use crate::sync::lock;
 use crate::transcript::requests::is_read;
@@ -107,7 +108,9 @@ impl ResumeStore {
                 ),
             };
             let change = today.map_or("is not in the catalogue", |_| "has changed");
-            notes.push(format!("{id} {change}; {fate}"));
+            if !id.starts_with(GENERATED) {
+                notes.push(format!("{id} {change}; {fate}"));
+            }
             if case.is_placeholder() && !matches!(entry.stage, Stage::Judged(_)) {
                 inner.missing_ids.insert(id.clone());
             }
@@ -124,7 +127,7 @@ impl ResumeStore {
         }
     }
 
-    /// Registers this invocation: its cases and the prefix of its resource names. This is its first write to the file.
+    /// Registers cases of this invocation, and the prefix of its resource names. It writes nothing to the file before that.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -134,7 +137,9 @@ impl ResumeStore {
             .collect::<Result<_, _>>()
             .map_err(|error| error.to_string())?;
         self.update(|state| {
-            state.runs.push(run_prefix.to_owned());
+            if state.runs.last().is_none_or(|it| it != run_prefix) {
+                state.runs.push(run_prefix.to_owned());
+            }
             for (case, packed) in cases.iter().zip(packed) {
                 let entry = state.cases.entry(case.id.clone()).or_default();
                 if matches!(entry.stage, Stage::Open | Stage::Begun) {

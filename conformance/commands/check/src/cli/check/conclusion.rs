@@ -24,9 +24,12 @@ impl CheckCommand<'_> {
             true => self.update_expectations(&results.runs, &results.options),
             false => Ok(String::new()),
         };
-        setup.stop().await;
         own_cases::note_doubts(self.corpus, &mut results.runs).await;
         let mut report = self.report_of_results(setup, &results);
+        if self.selection.is_of_promises {
+            Box::pin(self.complete_promises(setup, &mut results, &mut report)).await?;
+        }
+        setup.stop().await;
         let soak_status = self.soak_if_needed(soak, &mut report).await;
         // A full run also checks that the recorded histories in the corpus still get their known verdicts.
         let histories = self
@@ -103,8 +106,25 @@ impl CheckCommand<'_> {
                 case.standing = Standing::Expected;
             }
         }
-        promises::add_throttles(&mut report.promises, &results.options.throttles());
         report
+    }
+
+    /// Adds to the rows what shrinking and the throttles of the whole run show.
+    async fn complete_promises(
+        &self,
+        setup: &TargetSetup,
+        results: &mut Results,
+        report: &mut Report,
+    ) -> Result<(), CommandError> {
+        if results.completion.is_complete() {
+            let (shrunk, completion) = self.shrink_breaches(setup, report).await?;
+            report.promises = promises::whole_rows(self.corpus, report, &shrunk);
+            if let Some(troubled) = completion.filter(|it| it.problem().is_some()) {
+                results.completion = troubled;
+            }
+        }
+        promises::add_throttles(&mut report.promises, &results.options.throttles());
+        Ok(())
     }
 
     /// What the run has shown beyond the verdicts of its cases.

@@ -1,5 +1,6 @@
 //! Hands the cases to the engine, with a progress display and signal handling.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -14,15 +15,17 @@ use lookback_launch::no_tables::TableWatch;
 use lookback_service::owned::{Completion, supervise};
 use lookback_service::setup::TargetSetup;
 
+use super::generated::{self, Generation};
 use crate::check::{Catalogue, Sparing, judge_on_two_servers};
 use crate::cli::args::CheckArgs;
 use crate::cli::progress::Progress;
 
 /// What the results of a run lead to as they come: they are shown, and decide which cases run again or are left out.
 pub struct Steering<'a> {
-    pub progress: Progress,
+    pub progress: RefCell<Progress>,
     pub reruns: RerunPolicy,
     pub sparing: Sparing<'a>,
+    pub generation: Option<Generation<'a>>,
 }
 
 enum RunEnd {
@@ -38,7 +41,7 @@ pub async fn run_cases(
     setup: &TargetSetup,
     cases: &[&Case],
     options: &Options,
-    mut steering: Steering<'_>,
+    steering: Steering<'_>,
     (signals, supervisor_signals): (Signals, Signals),
 ) -> Result<(Vec<CaseResult>, Completion), CommandError> {
     let owned = setup.own(&args.aws, &args.at, &options.prefix);
@@ -51,13 +54,14 @@ pub async fn run_cases(
         setup,
         cases,
         options,
+        steering: &steering,
     };
     let work = async {
         let ended = match &setup.aws {
-            Some(aws) => run.on_aws(aws, guarded, &mut steering, signals).await,
-            None => run.until_signal(guarded, &mut steering, signals).await,
+            Some(aws) => run.on_aws(aws, guarded, signals).await,
+            None => run.until_signal(guarded, signals).await,
         };
-        steering.progress.finish();
+        steering.progress.borrow().finish();
         ended
     };
     let (ended, mut completion) =
@@ -100,6 +104,7 @@ struct Run<'a> {
     setup: &'a TargetSetup,
     cases: &'a [&'a Case],
     options: &'a Options,
+    steering: &'a Steering<'a>,
 }
 
 impl Run<'_> {
@@ -112,31 +117,28 @@ impl Run<'_> {
         &self,
         aws: &RateLimitedTarget,
         guarded: Option<Arc<dyn Target>>,
-        steering: &mut Steering<'_>,
         mut signals: Signals,
     ) -> (Vec<CaseResult>, RunEnd) {
-        let reruns = steering.reruns.clone();
-        let engine = Engine::new(self.pool(guarded), self.options.clone(), reruns);
-        let mut so_far = Vec::new();
+        let so_far = RefCell::new(Vec::new());
         let on_result = |result: &CaseResult| {
             // This target retries throttles itself, so no case has seen them.
             if aws.throttles() > 0 {
                 self.options.note_throttle_of_others();
             }
-            steering.progress.record_finished_case(result);
-            so_far.push(result.clone());
+            so_far.borrow_mut().push(result.clone());
         };
         let lost =
             |why: &str| RunEnd::Lost(format!("{why}; check whether the service can be reached"));
         let run_end = tokio::select! {
             biased;
             why = aws.until_expired() => lost(why),
-            results = engine.results(self.cases, on_result) => match results {
+            results = self.results(guarded, on_result) => match results {
                 Ok(results) => return (results, RunEnd::Whole),
                 Err(error) => lost(&error.to_string()),
             },
             () = signals.next() => RunEnd::Interrupted,
         };
+        let mut so_far = so_far.into_inner();
         let ended = BTreeSet::from_iter(so_far.iter().map(|it| it.id.clone()));
         let unfinished = self.cases.iter().filter(|case| !ended.contains(&case.id));
         so_far.extend(unfinished.map(|case| CaseResult::unfinished(&case.id)));
@@ -148,7 +150,6 @@ impl Run<'_> {
     async fn until_signal(
         &self,
         guarded: Option<Arc<dyn Target>>,
-        steering: &mut Steering<'_>,
         mut signals: Signals,
     ) -> (Vec<CaseResult>, RunEnd) {
         let shared = self.options.shared.clone();
@@ -163,10 +164,10 @@ impl Run<'_> {
                 tokio::select! {
                     biased;
                     problem = tables.problem() => Err(problem),
-                    results = self.results(Some(tables.clone()), steering) => results.map_err(lost),
+                    results = self.results(Some(tables.clone()), |_| {}) => results.map_err(lost),
                 }
             }
-            None => self.results(None, steering).await.map_err(lost),
+            None => self.results(None, |_| {}).await.map_err(lost),
         };
         interrupt.abort();
         match results {
@@ -176,34 +177,54 @@ impl Run<'_> {
         }
     }
 
+    /// Runs the cases and the generated programs, and tells `on_result` of each first result.
     async fn results(
         &self,
         guarded: Option<Arc<dyn Target>>,
-        steering: &mut Steering<'_>,
+        on_result: impl Fn(&CaseResult),
     ) -> Result<Vec<CaseResult>, TargetLost> {
-        let (setup, cases, options) = (self.setup, self.cases, self.options);
-        let on_result = |result: &CaseResult| steering.progress.record_finished_case(result);
+        let (pool, steering) = (self.pool(guarded), self.steering);
+        let on_result = |result: &CaseResult| {
+            steering.progress.borrow_mut().record_finished_case(result);
+            on_result(result);
+        };
+        let of_cases = self.side_by_side(self.cases, &pool, &steering.reruns, &on_result);
+        // Shrinking explains the failure of a generated program better than a second run does.
+        let reruns = RerunPolicy {
+            expectations: None,
+            ..steering.reruns.clone()
+        };
+        let run_generated = async |cases: &[&Case]| {
+            steering.progress.borrow().add_cases(cases.len());
+            generated::register(cases, self.options);
+            Box::pin(self.side_by_side(cases, &pool, &reruns, &on_result)).await
+        };
+        let results = match &steering.generation {
+            Some(generation) => Box::pin(generation.results(of_cases, run_generated)).await,
+            None => of_cases.await,
+        };
+        self.setup.look_for_crashes().await;
+        results
+    }
+
+    async fn side_by_side(
+        &self,
+        cases: &[&Case],
+        pool: &Arc<Pool>,
+        reruns: &RerunPolicy,
+        on_result: impl Fn(&CaseResult),
+    ) -> Result<Vec<CaseResult>, TargetLost> {
+        let (setup, options) = (self.setup, self.options);
         if setup.embedded_server.is_some() && cases.len() > 1 {
             let model = self.args.model_settings();
-            return judge_on_two_servers(
-                setup.target(),
-                model,
-                cases,
-                options,
-                &steering.reruns,
-                on_result,
-            )
-            .await;
+            return judge_on_two_servers(setup.target(), model, cases, options, reruns, on_result)
+                .await;
         }
-        let pool = self.pool(guarded);
-        let engine = Engine::new(pool.clone(), options.clone(), steering.reruns.clone());
+        let engine = Engine::new(pool.clone(), options.clone(), reruns.clone());
         if !pool.is_started() {
             return engine.results(cases, on_result).await;
         }
-        let results = engine
-            .results(&Catalogue::new(cases, &steering.sparing, &pool), on_result)
-            .await;
-        setup.look_for_crashes().await;
-        results
+        let catalogue = Catalogue::new(cases, &self.steering.sparing, pool);
+        engine.results(&catalogue, on_result).await
     }
 }

@@ -99,7 +99,7 @@ impl<'a> RequestedReports<'a> {
             };
         }
         if self.selection.is_of_promises {
-            report.promises = promises::rows(corpus, &report);
+            report.promises = promises::whole_rows(corpus, &report, &[]);
         }
         super::rerun::add_case_file_options(&info.repeat, self.case_files, &mut report);
         report

@@ -2,28 +2,22 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use lookback_cases::case::Case;
 use lookback_cases::expectations::Standing;
 use lookback_cases::finding::{Insight, Tier};
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, judge_program};
 use lookback_cases::words;
-use lookback_client::Target;
-use lookback_command::{Bar, CommandError, INTERRUPTED, counted, listen, print, print_diagnostic};
-use lookback_engine::pool::Pool;
+use lookback_command::{Bar, CommandError, counted, print, print_diagnostic};
 use lookback_reproduce::files::{self, Folder};
 use lookback_reproduce::{
     LikelyDefect, Limits, NotReproduced, Reproduction, TrackedFailure, reproduce,
 };
-use lookback_service::owned::supervise;
 use lookback_service::setup::TargetSetup;
 use serde_json::Value;
 
 use super::CheckCommand;
+use super::candidates::CandidateRunner;
 use crate::cli::args::CheckArgs;
 use crate::report::{CaseReport, Report, causes};
 
@@ -41,25 +35,6 @@ struct WrittenTest<'r> {
     /// Its case, if the user has named that.
     scope: Option<&'r String>,
     path: PathBuf,
-}
-
-/// Runs the candidates of the shrinker.
-struct CandidateRunner<'a> {
-    options: &'a Options,
-    pool: Pool,
-    has_movable_clock: bool,
-    last_number: AtomicUsize,
-}
-
-impl CandidateRunner<'_> {
-    /// Runs a candidate at the time of day at which its case has failed.
-    async fn run(&self, program: Program, time_of_day_s: Option<u32>) -> Option<CaseResult> {
-        let lease = self.pool.lease().await.ok()?;
-        lease.wait_until(time_of_day_s).await;
-        let number = self.last_number.fetch_add(1, Ordering::Relaxed) + 1;
-        let result = judge_program(lease.seat().target, &program, number, self.options);
-        Box::pin(result).await.ok()
-    }
 }
 
 /// The command that writes the test of the most important failure.
@@ -144,37 +119,14 @@ impl CheckCommand<'_> {
             print("--pytest: no case has failed, so no test was written\n");
             return Ok(status);
         }
-        let options = &self.args.separate_options(self.corpus, setup)?;
-        let owned = setup
-            .own(&self.args.aws, &self.args.at, &options.prefix)
-            .map(|it| it.announced());
-        let guarded = owned
-            .as_ref()
-            .map(|it| it.target.clone() as Arc<dyn Target>);
-        let pool = super::execute::pool(self.args, setup, guarded, 1);
-        // A test has to fail by its own calls, so no other case may have used the process.
-        pool.stop_available().await;
-        let service = CandidateRunner {
-            options,
-            pool,
-            has_movable_clock: setup.description.movable_clock,
-            last_number: AtomicUsize::new(0),
-        };
-        let (mut signals, shared) = (listen()?, options.shared.clone());
-        let interrupt = tokio::spawn(async move {
-            signals.next().await;
-            shared.interrupted.store(true, Ordering::Relaxed);
-        });
         let bar = Bar::new(failures.len() as u64, "failures shrunk", "");
         let folder = Folder::of_tests(folder.to_owned());
-        let work = self.shrink_each(&folder, &failures, &service, &bar);
-        let (written, completion) = supervise(&Vec::from_iter(&owned), listen()?, work).await;
+        let work = async |service: &CandidateRunner<'_>| {
+            self.shrink_each(&folder, &failures, service, &bar).await
+        };
+        let (written, completion) = self.with_candidate_runner(setup, work).await?;
         bar.finish();
-        interrupt.abort();
         written.transpose()?;
-        if options.shared.interrupted.load(Ordering::Relaxed) {
-            return Ok(INTERRUPTED);
-        }
         Ok(completion.status(status))
     }
 
@@ -186,7 +138,7 @@ impl CheckCommand<'_> {
         bar: &Bar,
     ) -> Result<(), CommandError> {
         let (mut written, begun) = (Vec::new(), Instant::now());
-        let is_interrupted = || service.options.shared.interrupted.load(Ordering::Relaxed);
+        let is_interrupted = || service.is_interrupted();
         let stops = &|| is_interrupted() || begun.elapsed() >= DURATION_MAX;
         for (judged, failure) in failures.iter().take_while(|_| !is_interrupted()) {
             let Some(case) = self.corpus.cases.iter().find(|it| it.id == judged.id) else {

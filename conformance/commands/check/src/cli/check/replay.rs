@@ -1,6 +1,7 @@
 //! `lookback check --replay`: evaluates recorded requests and responses, and reports them like a
 //! live run.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Instant;
 
@@ -12,7 +13,7 @@ use lookback_cases::run::Options;
 use lookback_command::{CommandError, columns, counted, print};
 
 use super::output::RequestedReports;
-use crate::check::Selection;
+use crate::check::{Promise, Selection};
 use crate::cli::args::CheckArgs;
 use crate::cli::progress::Progress;
 use crate::report::terminal::FEW_CASES;
@@ -29,8 +30,13 @@ pub async fn run(
     let output = RequestedReports::new(args, selection, case_files)?;
     let mut expectation_file = args.expectation_file(corpus_source)?;
     let recording = Recording::open(path)?;
-    add_placeholders(&mut corpus, &recording);
-    let cases = cases_to_replay(&corpus, selection, &recording)?;
+    let mut recorded_ids = recording.case_ids().clone();
+    // Only a run of the promises has generated programs, and finding them takes a pass over the file.
+    if recorded_ids.iter().all(|id| Promise::is_sampled(id)) {
+        recorded_ids.extend(Recording::generated_ids(path)?);
+    }
+    add_placeholders(&mut corpus, &recorded_ids);
+    let cases = cases_to_replay(&corpus, selection, &recorded_ids)?;
 
     let (started, options) = (Instant::now(), Options::new());
     let mut progress = Progress::of(true, cases.len(), &options);
@@ -81,7 +87,7 @@ pub async fn run(
 fn cases_to_replay<'c>(
     corpus: &'c Corpus,
     selection: &Selection,
-    recording: &Recording,
+    recorded_ids: &BTreeSet<String>,
 ) -> Result<Vec<&'c Case>, CommandError> {
     let mut cases = selection.apply(&corpus.cases)?;
     // Only its steps would tell whether a case has nothing of the tier.
@@ -92,7 +98,7 @@ fn cases_to_replay<'c>(
     // A case that is selected by id or by conformance level is inconclusive if it was not recorded. Other unrecorded cases
     // are skipped.
     if selection.ids.is_empty() && selection.level.is_none() {
-        cases.retain(|case| recording.case_ids().contains(&case.id));
+        cases.retain(|case| recorded_ids.contains(&case.id));
     }
     Ok(cases)
 }
@@ -111,10 +117,10 @@ fn print_comparison(args: &CheckArgs, replay: &Replay) {
     }
 }
 
-/// Makes room for the recorded cases that the catalogue no longer has.
-fn add_placeholders(corpus: &mut Corpus, recording: &Recording) {
+/// Makes room for the recorded cases that the catalogue does not have.
+fn add_placeholders(corpus: &mut Corpus, recorded_ids: &BTreeSet<String>) {
     let known_ids = corpus.ids();
-    let gone = recording.case_ids().iter();
+    let gone = recorded_ids.iter();
     let gone = Vec::from_iter(gone.filter(|id| !known_ids.contains(id.as_str())));
     for id in gone {
         corpus.adopt(Case::placeholder(id));

@@ -15,17 +15,21 @@ use lookback_service::setup::TargetSetup;
 
 use super::disagreement::{self, SpareRecording};
 use super::execute::{self, Steering};
+use super::generated::{self, Generation};
 use super::{CheckCommand, clock};
 use crate::check::{PathQuestion, Sparing};
 use crate::cli::profile::Profile;
 use crate::cli::progress::Progress;
 use crate::report::paths::TableOfPaths;
+use crate::report::promises;
 
 /// What running the cases has yielded.
 pub(super) struct Results {
     pub runs: Vec<CaseResult>,
     /// The number of cases that this invocation has run.
     pub case_count: usize,
+    /// The generated programs that have run beside them.
+    pub generated: Vec<Case>,
     pub completion: Completion,
     pub options: Options,
     pub recorder: Option<Arc<Recorder>>,
@@ -62,14 +66,28 @@ impl CheckCommand<'_> {
         let mut shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
         shared.service_ends_with_run = setup.started.is_some();
         shared.incidents = self.incidents.clone();
+        let draws_programs = generated::are_drawn(self.selection, self.corpus);
+        if draws_programs {
+            // They run in several batches, each of which would otherwise begin to count anew.
+            shared = shared.with_prefix(&options.prefix);
+        }
         options.shared = Arc::new(shared.with_recorder(recorder.clone().or(spare_recorder)));
         options.policy.skips_real_timers = self.selection.smoke.is_some();
         options.policy.repeats_unexplained_loss = self.is_first_look();
 
         let (reruns, table) = (self.rerun_policy(setup), TableOfPaths(self.corpus));
         let started = Instant::now();
+        let search = args.search(setup);
+        let open_paths = |runs: &[CaseResult]| {
+            promises::open_paths(&self.report_of(runs, Some(setup), 0.0).promises)
+        };
+        let progress = Progress::of(true, cases.len(), &options).hinting(reruns.clone());
         let steering = Steering {
-            progress: Progress::of(true, cases.len(), &options).hinting(reruns.clone()),
+            progress: progress.into(),
+            generation: draws_programs.then_some(Generation {
+                search: &search,
+                open_paths: &open_paths,
+            }),
             reruns,
             sparing: Sparing {
                 question: self.is_first_look().then_some(&table as &dyn PathQuestion),
@@ -86,6 +104,7 @@ impl CheckCommand<'_> {
         Ok(Results {
             runs,
             case_count: cases.len(),
+            generated: search.into_cases(),
             completion,
             options,
             recorder,

@@ -10,6 +10,7 @@ use lookback_cases::run::Verdict;
 use lookback_command::CommandError;
 
 use super::case_files::OwnCaseFile;
+use crate::check::promises::generated::Generated;
 use crate::check::{Promise, Selection, SmokeProfile, add_case_file, filter_matches};
 use crate::cli::args::CheckArgs;
 use crate::cli::profile::Profile;
@@ -60,7 +61,8 @@ impl CheckArgs {
             ids.contains(id) || self.filters.iter().any(|it| filter_matches(it, id))
         })?;
         // Any other name is a clause, whose cases are listed, or a mistake, for which the nearest case is suggested.
-        match ids.difference(&corpus.ids()).all(|id| id.starts_with(OWN)) {
+        let is_added_later = |id: &&str| id.starts_with(OWN) || Generated::of_id(id).is_some();
+        match ids.difference(&corpus.ids()).all(is_added_later) {
             true => Ok(corpus),
             false => Corpus::load(source),
         }
@@ -86,6 +88,10 @@ impl CheckArgs {
         for file in case_files {
             let ids = add_case_file(&mut corpus, &file.path, &file.id)?;
             selection.ids.extend(ids);
+        }
+        let named = self.cases.iter().chain(&failed_ids).chain(&self.explain);
+        for case in named.filter_map(|id| Generated::of_id(id)?.case()) {
+            corpus.adopt(case);
         }
         let known_ids = corpus.ids();
         let unknown = failed_ids
@@ -113,6 +119,8 @@ impl CheckArgs {
             // With a misspelt clause id, a case would count as only weakly supported, and
             // its failure would not affect the exit status.
             let findings = lint::cases(&corpus).into_iter();
+            let is_written = |id: &String| Generated::of_id(id).is_none();
+            let findings = findings.filter(|finding| is_written(&finding.about));
             for finding in findings.filter(|finding| selection.ids.contains(&finding.about)) {
                 lookback_command::warn(&format!("{} {}", finding.about, finding.text));
             }

@@ -13,7 +13,7 @@ use lookback_cases::finding::{
 };
 use lookback_cases::words;
 
-use crate::check::{Promise, Sampled};
+use crate::check::Promise;
 
 /// The start of a step's `note` that says what a failure of that step means for the promise.
 const OTHERWISE: &str = "Otherwise ";
@@ -141,10 +141,11 @@ pub struct Breach {
     pub words: String,
     /// Whether they say no more than how many items are wrong.
     pub is_count: bool,
+    pub finding: Box<Finding>,
 }
 
-/// How a finding breaks the promise that its case is `sampled` for.
-pub fn reason(promise: &Promise, sampled: &Sampled, case: &Case, finding: &Finding) -> Breach {
+/// How a finding breaks a promise. `otherwise` is what a failure of its case means, if that is known.
+pub fn reason(promise: &Promise, otherwise: Option<&str>, case: &Case, finding: &Finding) -> Breach {
     let operation = finding.operation();
     let copy = match promise.path {
         Some(RecoveryPath::Export) => "the export",
@@ -169,14 +170,18 @@ pub fn reason(promise: &Promise, sampled: &Sampled, case: &Case, finding: &Findi
         _ if let Some(meaning) = meaning => meaning.to_owned(),
         (Some(Insight::Generated(cause)), _) => cause.clone(),
         _ if finding.is_wrong_acceptance() => format!("{operation} still finds it"),
-        _ if let Some(words) = &sampled.otherwise => words.clone(),
+        _ if let Some(words) = otherwise => words.to_owned(),
         _ if let Some(how) = lookback_cases::story::wrong_items(finding) => {
             is_count = true;
             format!("{copy} {how}")
         }
         _ => lookback_cases::story::title(finding),
     };
-    Breach { words, is_count }
+    Breach {
+        words,
+        is_count,
+        finding: Box::new(finding.clone()),
+    }
 }
 
 fn throttle(finding: &Finding) -> String {

@@ -1,5 +1,8 @@
 //! The rows of the promises for a terminal, a page, JUnit and Markdown.
 
+use std::collections::BTreeSet;
+
+use lookback_cases::program::GENERATED;
 use lookback_command::{counted, sanitised};
 use lookback_reporting::junit::{Status, Test};
 use lookback_reporting::lines::Lines;
@@ -7,7 +10,7 @@ use maud::{Markup, html};
 
 use super::{Answer, PROFILE, PromiseRow};
 use crate::report::table::title;
-use crate::report::{Outcome, Report};
+use crate::report::{CaseReport, Outcome, Report};
 
 /// The opening and closing markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- promises:begin -->\n", "<!-- promises:end -->");
@@ -40,7 +43,7 @@ impl PromiseRow {
 
     /// The command that shows its failure.
     fn repeat<'a>(&self, report: &'a Report) -> Option<&'a str> {
-        let case = report.cases.iter().find(|it| Some(&*it.id) == self.case)?;
+        let case = report.cases.iter().find(|it| Some(&it.id) == self.case.as_ref())?;
         Some(&case.repeat)
     }
 }
@@ -64,9 +67,9 @@ pub fn text(
         table.line(row.text, &row.in_words());
     }
     let mut foot = Lines::new(0, 9, columns);
-    let left_out = Vec::from_iter(rows.iter().flat_map(|it| it.left_out.clone()));
+    let left_out = distinct(rows.iter().flat_map(|it| &it.left_out));
     foot.line("left out", &left_out.join("; "));
-    for seen in rows.iter().flat_map(|it| &it.seen) {
+    for seen in distinct(rows.iter().flat_map(|it| &it.seen)) {
         foot.line("seen", seen);
     }
     if let Some(outcome) = outcome {
@@ -74,8 +77,7 @@ pub fn text(
         for command in rows.iter().filter_map(|it| it.repeat(report)) {
             foot.command(std::mem::take(&mut label), command);
         }
-        let cases = counted(report.cases.len(), "case");
-        let sample = format!("a sample of {cases}, {:.1} s", report.took_s);
+        let sample = format!("{}, {:.1} s", extent(report), report.took_s);
         foot.line("result", &format!("{} ({sample})", outcome.text));
         if outcome.status == 0 {
             foot.command("next", next);
@@ -86,7 +88,27 @@ pub fn text(
         false => "in real time",
     };
     let head = sanitised(&format!("{}, {clock}", name(report)));
-    format!("{head}\n\n{}\n{}", table.text(), foot.text())
+    let stories = rows.iter().filter_map(|it| it.story.as_ref());
+    let stories = String::from_iter(stories.map(|it| it.text(columns) + "\n"));
+    format!("{head}\n\n{}\n{stories}{}", table.text(), foot.text())
+}
+
+/// The texts without repetitions, because several rows may rest on the same programs.
+fn distinct<'t>(texts: impl Iterator<Item = &'t String>) -> Vec<&'t str> {
+    let mut known = BTreeSet::new();
+    let new = texts.filter(|it| known.insert(*it));
+    new.map(String::as_str).collect()
+}
+
+/// How many cases and generated programs have run.
+fn extent(report: &Report) -> String {
+    let is_generated = |it: &&CaseReport| it.id.starts_with(GENERATED);
+    let generated_count = report.cases.iter().filter(is_generated).count();
+    let cases = counted(report.cases.len() - generated_count, "case");
+    match generated_count {
+        0 => cases,
+        count => format!("{cases} and {}", counted(count, "generated program")),
+    }
 }
 
 /// The table of a page.
@@ -103,7 +125,7 @@ pub fn section(report: &Report) -> Markup {
                 tr {
                     th scope="row" { (row.text) }
                     td class=(style(row)) {
-                        @match row.case {
+                        @match &row.case {
                             Some(id) => a href={ "#" (id) } { (row.in_words()) },
                             None => (row.in_words()),
                         }

@@ -1,7 +1,6 @@
 //! Decides from the result of a *probe*, a short program that tests one [`Feature`], whether that feature works, is broken or is missing.
 //! The search uses this to choose the features of later programs.
 
-use lookback_cases::finding::{Finding, Kind};
 use lookback_cases::run::Verdict;
 use lookback_machine::Feature;
 
@@ -19,7 +18,7 @@ impl Execution {
 
     /// Whether this probe shows `feature` to be working, broken or missing.
     pub(crate) fn support(&self, feature: Feature) -> Support {
-        let is_broken = self.all_findings().iter().any(|it| breaks(it, feature));
+        let is_broken = self.all_findings().iter().any(|it| feature.is_broken_by(it));
         match self.inconclusive_verdict() {
             Some((Verdict::Unsupported, _)) => Support::Missing,
             None if !is_broken => Support::Works,
@@ -44,19 +43,5 @@ impl Execution {
             Feature::ZstdImports => Some("zstd"),
             _ => None,
         }
-    }
-}
-
-/// Whether a finding of a probe counts against its feature. A *path* is a way to recover items, such as a backup. Some features are paths,
-/// and others are not, such as client tokens.
-fn breaks(finding: &Finding, feature: Feature) -> bool {
-    match finding.kind {
-        // The items never came back, or could not be compared.
-        Kind::NotReturned | Kind::NotCompared => true,
-        // `Listed` means that an item or a record which a step lists is wrong. Unless the feature is a path, that always counts.
-        Kind::Listed { .. } if !feature.is_path() => true,
-        // Any other finding counts only if a path is blamed for it. For example, a backup is not broken if it has faithfully copied an item
-        // that was already wrong in its table.
-        _ => finding.blamed.path().is_some(),
     }
 }

@@ -1,0 +1,96 @@
+//! Adds the generated programs to a run of `--profile promises`.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::finding::RecoveryPath;
+use lookback_cases::run::{CaseResult, Options, TargetLost};
+use lookback_command::CommandError;
+use lookback_service::setup::TargetSetup;
+
+use crate::check::Selection;
+use crate::check::promises::generated::is_history;
+use crate::check::promises::search::Search;
+use crate::cli::args::CheckArgs;
+use crate::cli::profile::Profile;
+
+/// The waits of a history on a real clock: a minute on either side of a backup, and some.
+const REAL_WAITS_S: f64 = 125.0;
+/// The same, if the user allows longer waits. They cover the lag of DynamoDB's latest restorable time.
+const LONG_REAL_WAITS_S: f64 = 900.0;
+
+/// The generated programs of a run.
+pub struct Generation<'a> {
+    pub search: &'a Search,
+    /// The paths of the promises that these results leave standing.
+    pub open_paths: &'a dyn Fn(&[CaseResult]) -> BTreeSet<RecoveryPath>,
+}
+
+/// Whether a run draws programs. A resumed one may have them in its file already.
+pub fn are_drawn(selection: &Selection, corpus: &Corpus) -> bool {
+    let has_histories = corpus.cases.iter().any(|it| is_history(&it.id));
+    selection.is_of_promises && !selection.is_by_name() && !has_histories
+}
+
+/// The corpus with the programs that a run has drawn, so that they are reported like its cases.
+pub fn added_to(corpus: &Corpus, generated: Vec<Case>) -> Cow<'_, Corpus> {
+    let mut corpus = Cow::Borrowed(corpus);
+    for case in generated {
+        corpus.to_mut().adopt(case);
+    }
+    corpus
+}
+
+/// Enters programs that are about to run into the recording and into the file of `--resume`.
+pub fn register(cases: &[&Case], options: &Options) {
+    if let Some(recorder) = options.shared.recorder() {
+        recorder.add_cases(cases);
+    }
+    if let Some(store) = &options.keeper {
+        // After a write error the store refuses every request, and the end of the run reports it.
+        drop(store.begin_run(&options.prefix, cases));
+    }
+}
+
+impl CheckArgs {
+    /// `--seed` would otherwise be ignored without a word.
+    pub(super) fn check_seed(&self) -> Result<(), CommandError> {
+        if self.seed.is_some() && self.is_external() && self.profile != Profile::Promises {
+            return Err(CommandError(
+                "--seed needs --profile promises, the only one that draws programs; `lookback explore --seed N` draws more".to_owned(),
+            ));
+        }
+        Ok(())
+    }
+
+    pub(super) fn search(&self, setup: &TargetSetup) -> Search {
+        let allows_long_waits = self.max_wait.is_some() || self.aws.aws;
+        let waits_s = if allows_long_waits { LONG_REAL_WAITS_S } else { REAL_WAITS_S };
+        let wait_s_max = waits_s.min(self.wait_s_max()) as i64;
+        let has_real_clock = !setup.description.movable_clock;
+        Search::new(self.seed.unwrap_or(0), has_real_clock.then_some(wait_s_max))
+    }
+}
+
+impl Generation<'_> {
+    /// The results of the `cases`, and of the programs that `run` runs. These come after the cases, unless both have to wait in real time.
+    pub async fn results(
+        &self,
+        cases: impl Future<Output = Result<Vec<CaseResult>, TargetLost>>,
+        run: impl AsyncFn(&[&Case]) -> Result<Vec<CaseResult>, TargetLost>,
+    ) -> Result<Vec<CaseResult>, TargetLost> {
+        let (mut results, generated) = if self.search.has_real_clock() {
+            let all_paths = (self.open_paths)(&[]);
+            tokio::try_join!(cases, self.search.run(&all_paths, run))?
+        } else {
+            let results = cases.await?;
+            let generated = self.search.run(&(self.open_paths)(&results), run).await?;
+            (results, generated)
+        };
+        results.extend(generated);
+        results.sort_by(|one, other| one.id.cmp(&other.id));
+        Ok(results)
+    }
+}

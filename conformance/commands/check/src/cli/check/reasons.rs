@@ -1,0 +1,97 @@
+//! Shrinks the failures by which long histories have broken promises, so that each row names what its failure needs.
+
+use lookback_cases::case::Case;
+use lookback_cases::finding::Finding;
+use lookback_command::{Bar, CommandError, counted};
+use lookback_reproduce::{Limits, TrackedFailure, reproduce};
+use lookback_service::owned::Completion;
+use lookback_service::setup::TargetSetup;
+
+use super::CheckCommand;
+use super::candidates::CandidateRunner;
+use crate::report::promises::{self, Shrunk};
+use crate::report::{CaseReport, Report};
+
+/// The most runs on the service for one reason.
+const TRIES_MAX: u32 = 300;
+/// Shrinking may move a failure to another row, and so uncover the next one. It ends after this many.
+const FAILURES_MAX: usize = 6;
+
+/// The failure that decides a row.
+struct Deciding<'a> {
+    case: &'a Case,
+    run: &'a CaseReport,
+    breach: Finding,
+}
+
+impl CheckCommand<'_> {
+    /// Returns how the clean-up has gone, if anything has run. On a real clock nothing does, because each try would wait.
+    pub(super) async fn shrink_breaches(
+        &self,
+        setup: &TargetSetup,
+        report: &Report,
+    ) -> Result<(Vec<Shrunk>, Option<Completion>), CommandError> {
+        let can_shrink = self.selection.is_of_promises && setup.description.movable_clock;
+        if !can_shrink || self.next_breach(report, &[]).is_none() {
+            return Ok((Vec::new(), None));
+        }
+        let bar = Bar::new(0, "failures shrunk", "");
+        let work = async |service: &CandidateRunner<'_>| {
+            let mut all = Vec::new();
+            while let Some(deciding) = self.next_breach(report, &all)
+                && all.len() < FAILURES_MAX
+                && !service.is_interrupted()
+            {
+                bar.progress_bar.inc_length(1);
+                all.push(self.shrink_breach(&deciding, service, &bar).await);
+                bar.advance(1, String::new());
+            }
+            all
+        };
+        let (all, completion) = self.with_candidate_runner(setup, work).await?;
+        bar.finish();
+        Ok((all.unwrap_or_default(), Some(completion)))
+    }
+
+    /// The first failure of a long history that decides a row, and is not among those that are `shrunk`.
+    fn next_breach<'r>(&'r self, report: &'r Report, shrunk: &[Shrunk]) -> Option<Deciding<'r>> {
+        let rows = promises::whole_rows(self.corpus, report, shrunk);
+        rows.into_iter().find_map(|row| {
+            let (id, breach) = row.case.zip(row.breach)?;
+            let case = self.corpus.cases.iter().find(|it| it.id == id)?;
+            let run = report.cases.iter().find(|it| it.id == id)?;
+            let is_new = shrunk.iter().all(|it| !it.is_of(&id, &breach));
+            let breach = *breach;
+            (case.is_long_history() && is_new).then_some(Deciding { case, run, breach })
+        })
+    }
+
+    async fn shrink_breach(
+        &self,
+        deciding: &Deciding<'_>,
+        service: &CandidateRunner<'_>,
+        bar: &Bar,
+    ) -> Shrunk {
+        let Deciding { case, run, breach } = deciding;
+        let limits = Limits {
+            tries_max: TRIES_MAX,
+            has_movable_clock: true,
+            has_forced_clock: service.pool.has_forced_clock(),
+            stops: &|| service.is_interrupted(),
+            progress: &|tries, steps| {
+                let left = counted(steps, "step");
+                bar.advance(0, format!("{}: {left} left at try {tries}", case.id));
+            },
+        };
+        let mut failures = run.failure.iter().flat_map(TrackedFailure::all_of);
+        let is_breach = |it: &TrackedFailure| {
+            it.finding.step == breach.step && it.finding.blamed == breach.blamed
+        };
+        let mut reproduction = None;
+        if let Some(failure) = failures.find(is_breach) {
+            let run_candidate = |it| service.run(it, run.trail.time_of_day_s);
+            reproduction = Box::pin(reproduce(case, &failure, limits, run_candidate)).await.ok();
+        }
+        Shrunk::new(self.corpus, &case.id, breach, reproduction.as_ref())
+    }
+}

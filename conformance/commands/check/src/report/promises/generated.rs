@@ -1,0 +1,194 @@
+//! What the generated programs add to the rows that the cases have left standing.
+//!
+//! | the programs | the promise is |
+//! | --- | --- |
+//! | have found [damage] on its path | broken |
+//! | have met a time-out before one of its recoveries, or wrong items that may be the path's | not judged |
+//! | were stopped by other defects before half of its recoveries | not judged |
+//! | have no recovery on its path | not judged, which gives status 0 |
+
+use std::collections::BTreeMap;
+
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::finding::{Blamed, Finding, RecoveryPath, Verdict};
+use lookback_cases::program::GENERATED;
+use lookback_cases::{story, words};
+
+use super::shrunk::{self, Shrunk};
+use super::{Answer, PromiseRow, breach, other_defect};
+use crate::check::Promise;
+use crate::check::promises::generated::Generated;
+use crate::check::promises::{damage, search};
+use crate::report::{CaseReport, Report};
+
+/// A generated program that has run.
+#[derive(Clone, Copy)]
+struct Ran<'a> {
+    case: &'a Case,
+    run: &'a CaseReport,
+}
+
+/// The restores or the exports of one history on one path.
+struct Recoveries<'a> {
+    history: Ran<'a>,
+    planned_count: usize,
+    made_count: usize,
+}
+
+pub fn add(rows: &mut [PromiseRow], corpus: &Corpus, report: &Report, shrunk: &[Shrunk]) {
+    let mut programs = Vec::new();
+    for run in report.cases.iter().filter(|it| it.id.starts_with(GENERATED)) {
+        let case = corpus.cases.iter().find(|it| it.id == run.id);
+        programs.extend(case.map(|case| Ran { case, run }));
+    }
+    add_damage(rows, &programs, shrunk);
+    for (row, promise) in rows.iter_mut().zip(Promise::all()) {
+        if let Some(path) = promise.path.filter(|_| row.is_open() && !row.is_inconclusive()) {
+            add_gaps(row, path, &programs);
+        }
+    }
+}
+
+/// Breaks each open row for which there is damage. The earliest step decides, because its failure is the cheapest to shrink.
+fn add_damage(rows: &mut [PromiseRow], programs: &[Ran<'_>], shrunk: &[Shrunk]) {
+    let mut all = Vec::new();
+    for program in programs {
+        for (path, finding) in damage::of(program.case, program.run) {
+            all.push((*program, path, finding));
+        }
+    }
+    all.sort_by_key(|(_, _, finding)| finding.step.index);
+    // A promise comes after the one that it rests on, so that row is known by then.
+    for (position, promise) in Promise::all().iter().enumerate() {
+        let base = rows.iter().find(|it| Some(it.id) == promise.rests_on.as_deref());
+        let known = base.and_then(|it| it.breach.clone());
+        let is_own = |(program, path, finding): &&(Ran<'_>, RecoveryPath, &Finding)| {
+            let shrunk = shrunk::of(shrunk, &program.case.id, finding);
+            is_breach_of(promise, *path, finding, shrunk, known.as_deref())
+        };
+        let row = rows.get_mut(position).filter(|it| it.is_open());
+        if let Some((row, (program, _, finding))) = row.zip(all.iter().find(is_own)) {
+            let how = breach::reason(promise, None, program.case, finding);
+            row.overrule(Answer::Broken, how.words, Some(&program.case.id));
+            row.breach = Some(how.finding);
+        }
+    }
+}
+
+/// Whether damage on a path breaks this promise. `known` is the breach of the promise that it rests on.
+fn is_breach_of(
+    promise: &Promise,
+    path: RecoveryPath,
+    finding: &Finding,
+    shrunk: Option<&Shrunk>,
+    known: Option<&Finding>,
+) -> bool {
+    if breach::is_of_restore_limit(finding) {
+        return promise.path.is_none();
+    }
+    if promise.path != Some(path) || path != RecoveryPath::Backup {
+        return promise.path == Some(path);
+    }
+    // Two promises are about backups. The second is broken by what needs the deletion of a table.
+    let is_about_survival = promise.rests_on.is_some();
+    if let Some(needs_deletion) = shrunk.and_then(Shrunk::needs_deletion) {
+        return needs_deletion == is_about_survival;
+    }
+    let follows_deletion = story::events(finding)
+        .iter()
+        .any(|it| it.operation == "DeleteTable");
+    let is_known = known.is_some_and(|it| breach::are_alike(it, finding));
+    follows_deletion == is_about_survival && !is_known
+}
+
+/// Says what the programs have not judged of a path on which they have found no damage.
+fn add_gaps(row: &mut PromiseRow, path: RecoveryPath, programs: &[Ran<'_>]) {
+    let all = recoveries(path, programs);
+    if let Some((program, why)) = all.iter().find_map(|it| Some((it.history, doubt(it, path)?))) {
+        return row.overrule(Answer::NotJudged, why, Some(&program.case.id));
+    }
+    let planned_count: usize = all.iter().map(|it| it.planned_count).sum();
+    let made_count: usize = all.iter().map(|it| it.made_count).sum();
+    let stopped = all.iter().find(|it| it.made_count < it.planned_count);
+    match stopped.map(|it| it.history) {
+        Some(Ran { case, run }) if 2 * made_count < planned_count => {
+            let why = other_defect(run, &run.findings());
+            row.overrule(Answer::NotJudged, why, Some(&case.id));
+        }
+        _ if row.answer != Answer::Kept => {}
+        _ if planned_count == 0 => {
+            let why = "its cases pass, but no generated program has tried to break it";
+            row.overrule(Answer::NotJudged, why.to_owned(), None);
+            row.is_partly_kept = true;
+        }
+        _ => {
+            row.left_out.extend(left_out_features(programs));
+            row.seen.extend(programs.iter().filter_map(harmful_defect));
+        }
+    }
+}
+
+/// The recoveries of each history. Of one that was drawn again, the run that has made the most counts.
+fn recoveries<'a>(path: RecoveryPath, programs: &[Ran<'a>]) -> Vec<Recoveries<'a>> {
+    let mut by_number = BTreeMap::<u64, Recoveries<'_>>::new();
+    for history in programs.iter().copied() {
+        let Some(Generated::History(plan)) = Generated::of_id(&history.case.id) else {
+            continue;
+        };
+        let Ran { case, run } = history;
+        let steps = case.steps.iter().enumerate();
+        let planned = steps.filter(|(_, step)| RecoveryPath::started_by(case, step) == Some(path));
+        let positions = Vec::from_iter(planned.map(|(index, _)| format!("steps/{index}")));
+        let is_made = |it: &&String| run.verdict == Verdict::Pass || run.trail.has_passed(it);
+        let counted = Recoveries {
+            history,
+            planned_count: positions.len(),
+            made_count: positions.iter().filter(is_made).count(),
+        };
+        let best = by_number.get(&plan.number);
+        if counted.planned_count > 0 && best.is_none_or(|it| it.made_count < counted.made_count) {
+            by_number.insert(plan.number, counted);
+        }
+    }
+    by_number.into_values().collect()
+}
+
+/// Why a history may have met a defect of the path, without being able to tell.
+fn doubt(recoveries: &Recoveries<'_>, path: RecoveryPath) -> Option<String> {
+    let Ran { case, run } = recoveries.history;
+    let (verdict, reason) = run.ending();
+    let has_no_verdict = matches!(verdict, Verdict::Indeterminate | Verdict::Pending);
+    if has_no_verdict && recoveries.made_count < recoveries.planned_count {
+        return Some(words::plain_names(&reason));
+    }
+    let is_of_path = |it: &&Finding| RecoveryPath::of_comparison(case, &it.step) == Some(path);
+    let findings = run.findings().into_iter();
+    let mut unjudged = findings.filter(|it| it.blamed == Blamed::Unjudged && it.shows_wrong_items());
+    unjudged.find(is_of_path).map(words::cause)
+}
+
+/// The features that the histories do without, because their probes have not passed.
+fn left_out_features(programs: &[Ran<'_>]) -> Option<String> {
+    let mut names = Vec::new();
+    for Ran { case, run } in programs {
+        if let Some(Generated::Probe(feature) | Generated::QuickProbe(feature)) =
+            Generated::of_id(&case.id)
+            && !search::works(feature, run)
+        {
+            names.push(feature.name());
+        }
+    }
+    (!names.is_empty()).then(|| format!("histories with {}", names.join(", ")))
+}
+
+/// A defect outside the promises that has spoilt items, or has stopped a program.
+fn harmful_defect(program: &Ran<'_>) -> Option<String> {
+    let Ran { case, run } = *program;
+    let findings = run.findings();
+    let has_wrong_items = findings.iter().any(|it| it.shows_wrong_items());
+    let is_stopped = run.failure.is_some() && !run.trail.calls.is_complete;
+    let is_of_no_promise = damage::of(case, run).is_empty();
+    ((has_wrong_items || is_stopped) && is_of_no_promise)
+        .then(|| format!("{} (--case {})", other_defect(run, &findings), case.id))
+}

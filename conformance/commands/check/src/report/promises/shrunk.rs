@@ -1,0 +1,73 @@
+//! The reason of a row that a long history has broken. The history has much that its failure does not need, so only what is left
+//! after shrinking may be named.
+
+use lookback_cases::corpus::Corpus;
+use lookback_cases::finding::{Finding, StepId};
+use lookback_command::counted;
+use lookback_reporting::story::Story;
+use lookback_reproduce::Reproduction;
+
+use super::PromiseRow;
+
+/// An attempt to shrink a breach.
+pub struct Shrunk {
+    pub case_id: String,
+    pub step: StepId,
+    /// `None` if the failure did not come again by its own calls.
+    told: Option<Told>,
+}
+
+struct Told {
+    reason: String,
+    needs_deletion: bool,
+    story: Story,
+}
+
+impl Shrunk {
+    pub fn new(
+        corpus: &Corpus,
+        case_id: &str,
+        breach: &Finding,
+        reproduction: Option<&Reproduction>,
+    ) -> Self {
+        let told = reproduction.map(|shrunk| {
+            let clause = shrunk.clause("").and_then(|id| corpus.clauses.get(id));
+            let mut story = shrunk.story(clause);
+            let (calls, reason) = (counted(shrunk.call_count(), "call"), shrunk.reason());
+            story.title = format!("FAIL  {case_id}, shrunk to {calls}: {reason}");
+            Told {
+                reason,
+                needs_deletion: shrunk.deletes_table_after_backup(),
+                story,
+            }
+        });
+        Self {
+            case_id: case_id.to_owned(),
+            step: breach.step.clone(),
+            told,
+        }
+    }
+
+    /// Whether the failure needs a table to be deleted after a backup, if that is known.
+    pub(super) fn needs_deletion(&self) -> Option<bool> {
+        self.told.as_ref().map(|it| it.needs_deletion)
+    }
+
+    pub fn is_of(&self, case_id: &str, breach: &Finding) -> bool {
+        self.case_id == case_id && self.step == breach.step
+    }
+}
+
+pub fn of<'s>(all: &'s [Shrunk], case_id: &str, breach: &Finding) -> Option<&'s Shrunk> {
+    all.iter().find(|it| it.is_of(case_id, breach))
+}
+
+/// Gives a row the reason and the story of its breach, if that was shrunk.
+pub fn add(row: &mut PromiseRow, all: &[Shrunk]) {
+    let breach = row.case.as_deref().zip(row.breach.as_deref());
+    let shrunk = breach.and_then(|(case_id, finding)| of(all, case_id, finding));
+    if let Some(told) = shrunk.and_then(|it| it.told.as_ref()) {
+        row.reason = Some(told.reason.clone());
+        row.story = Some(told.story.clone());
+    }
+}
