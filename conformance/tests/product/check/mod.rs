@@ -4,6 +4,7 @@ pub mod baseline;
 mod case_folders;
 mod faulty_cases;
 mod flaky_cases;
+mod generated;
 mod no_tables;
 mod promises;
 pub mod reference;

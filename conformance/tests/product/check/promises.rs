@@ -107,11 +107,10 @@ fn a_run_that_judges_no_promise_does_not_pass() {
 }
 
 #[test]
-fn a_promise_of_which_nothing_was_judged_does_not_pass_beside_one_whose_cases_pass() {
+fn a_promise_of_which_nothing_was_judged_does_not_pass_beside_one_that_is_kept() {
     let line = "check --profile promises --in-process --filter survival/";
     let output = lookback(&Vec::from_iter(line.split(' ')));
-    let untried = "its cases pass, but no generated program has tried to break it";
-    assert!(output.out.contains(untried), "{}", output.out);
+    assert!(output.out.contains("  kept\n"), "{}", output.out);
     assert_eq!(output.status, Some(3), "{}", output.out);
 }
 

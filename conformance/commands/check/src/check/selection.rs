@@ -74,7 +74,9 @@ impl Selection {
             && self.level.is_none_or(is_of_level)
             && self.smoke.as_ref().is_none_or(|it| it.includes(case))
             && self.gate.as_ref().is_none_or(|it| it.gate_includes(case))
-            && (!self.is_of_promises || Promise::is_sampled(&case.id) || case.id.starts_with(GENERATED))
+            && (!self.is_of_promises
+                || Promise::is_sampled(&case.id)
+                || case.id.starts_with(GENERATED))
             && Tier::of_case(case) <= self.tier
             && self.passes_filters(&case.id)
     }

@@ -35,7 +35,7 @@ use serde::{Deserialize, Serialize};
 
 use super::causes::most_important;
 use super::{CaseReport, Outcome, Report};
-use crate::check::{Promise, Sampled};
+use crate::check::{Promise, Sampled, Selection};
 use breach::Breach;
 pub(crate) use formats::junit_tests;
 pub use formats::{MARKS, markdown, section, text};
@@ -198,10 +198,16 @@ pub fn whole_rows(corpus: &Corpus, report: &Report, shrunk: &[Shrunk]) -> Vec<Pr
     rows
 }
 
-/// The paths of the promises that a generated program could still break.
-pub fn open_paths(rows: &[PromiseRow]) -> BTreeSet<RecoveryPath> {
-    let open = rows.iter().zip(Promise::all()).filter(|(row, _)| row.is_open());
-    open.filter_map(|(_, promise)| promise.path).collect()
+/// The paths of the promises that a generated program could still break, of those that a selection is about.
+pub fn open_paths(rows: &[PromiseRow], selection: &Selection) -> BTreeSet<RecoveryPath> {
+    let is_selected = |it: &Sampled| it.is_optional || selection.passes_filters(&it.case);
+    let mut paths = BTreeSet::new();
+    for (row, promise) in rows.iter().zip(Promise::all()) {
+        if row.is_open() && promise.sample.iter().all(is_selected) {
+            paths.extend(promise.path);
+        }
+    }
+    paths
 }
 
 /// The row of each promise, as far as the cases of its sample decide it.
@@ -214,7 +220,9 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     let (mut counted, mut left_out) = (Vec::new(), Vec::new());
     for sampled in &promise.sample {
         match shown(corpus, report, promise, sampled) {
-            shown if sampled.is_optional && shown.has_not_run() => left_out.push(sampled.about.clone()),
+            shown if sampled.is_optional && shown.has_not_run() => {
+                left_out.push(sampled.about.clone())
+            }
             PromiseSign::Broken(mut how)
                 if let Some(when) = &sampled.when
                     && counted.iter().all(|(_, it)| *it == PromiseSign::Kept) =>

@@ -129,7 +129,9 @@ impl Recorder {
 
     /// Keeps the text of cases that are about to run, so that their entries can carry it.
     pub fn add_cases(&self, cases: &[&Case]) {
-        let sources = cases.iter().map(|it| (it.id.clone(), it.source.to_string()));
+        let sources = cases
+            .iter()
+            .map(|it| (it.id.clone(), it.source.to_string()));
         lock(&self.sources).extend(sources);
     }
 

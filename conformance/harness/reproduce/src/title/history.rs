@@ -49,7 +49,10 @@ const SIDE_CALLS: [Operation; 7] = [
 /// The calls of which the simplest history has one at most, with the noun for what each makes.
 const JOBS: [(&[Operation], &str); 3] = [
     (&[CreateBackup], "backup"),
-    (&[RestoreTableFromBackup, RestoreTableToPointInTime], "restore"),
+    (
+        &[RestoreTableFromBackup, RestoreTableToPointInTime],
+        "restore",
+    ),
     (&[ExportTableToPointInTime], "export"),
 ];
 
@@ -75,7 +78,10 @@ impl Reproduction {
 
     /// Whether a table is deleted when some backup already exists.
     pub fn deletes_table_after_backup(&self) -> bool {
-        let mut from_backup = self.sequence.iter().skip_while(|it| !it.calls(CreateBackup));
+        let mut from_backup = self
+            .sequence
+            .iter()
+            .skip_while(|it| !it.calls(CreateBackup));
         from_backup.any(|it| it.calls(DeleteTable))
     }
 
@@ -86,7 +92,9 @@ impl Reproduction {
         all.extend(self.changes_of_recovery().map(str::to_owned));
         all.extend(self.settings());
         all.extend(self.numbers_of_jobs());
-        let side_calls = SIDE_CALLS.into_iter().filter(|it| self.count_of(&[*it]) > 0);
+        let side_calls = SIDE_CALLS
+            .into_iter()
+            .filter(|it| self.count_of(&[*it]) > 0);
         // A batch is the only way to write many items in a few calls.
         let amount = self.amount_of_data();
         let side_calls = side_calls.filter(|it| *it != BatchWriteItem || amount.is_none());
@@ -94,7 +102,10 @@ impl Reproduction {
         all.extend(amount);
         all.extend(self.unusual_value());
         all.extend(self.needed_option());
-        all.extend(self.names_table_by_arn().then(|| "with an ARN as TableName".to_owned()));
+        all.extend(
+            self.names_table_by_arn()
+                .then(|| "with an ARN as TableName".to_owned()),
+        );
         all.extend(self.elapsed_time());
         all
     }
@@ -118,7 +129,9 @@ impl Reproduction {
             let mut tables = step::tables(step).into_iter();
             step.is_change() && tables.any(|it| copies.contains(&*it) && Some(&*it) != own)
         };
-        let deletes_copy = steps.iter().any(|it| it.calls(DeleteTable) && acts_on_copy(it));
+        let deletes_copy = steps
+            .iter()
+            .any(|it| it.calls(DeleteTable) && acts_on_copy(it));
         let source_count = created.len() - steps.iter().filter_map(Step::created_copy).count();
         let words = if BTreeSet::from_iter(&created).len() < created.len() {
             "after a table's name is used again"
@@ -138,10 +151,15 @@ impl Reproduction {
 
     fn changes_of_recovery(&self) -> Option<&'static str> {
         let calls = self.calls_of(&[UpdateContinuousBackups]);
-        let requests = Vec::from_iter(calls.map(|it| it.input().at("PointInTimeRecoverySpecification")));
-        let is_turned_off = requests.iter().any(|it| it.at("PointInTimeRecoveryEnabled") == false);
+        let requests =
+            Vec::from_iter(calls.map(|it| it.input().at("PointInTimeRecoverySpecification")));
+        let is_turned_off = requests
+            .iter()
+            .any(|it| it.at("PointInTimeRecoveryEnabled") == false);
         let has_period = requests.iter().any(|it| it.has("RecoveryPeriodInDays"));
-        let tables = self.calls_of(&[UpdateContinuousBackups]).flat_map(step::tables);
+        let tables = self
+            .calls_of(&[UpdateContinuousBackups])
+            .flat_map(step::tables);
         let is_repeated = BTreeSet::from_iter(tables).len() < requests.len();
         match (is_turned_off, has_period, is_repeated) {
             (true, _, _) => Some("after recovery is turned off"),
@@ -155,8 +173,14 @@ impl Reproduction {
     fn settings(&self) -> Vec<String> {
         let mut all = Vec::new();
         for (field, words) in SETTINGS {
-            if self.calls_of(&[UpdateTable]).any(|it| it.input().has(field)) {
-                all.push(format!("after a change of {}", words.trim_start_matches("a ")));
+            if self
+                .calls_of(&[UpdateTable])
+                .any(|it| it.input().has(field))
+            {
+                all.push(format!(
+                    "after a change of {}",
+                    words.trim_start_matches("a ")
+                ));
             } else if self.sequence.definitions().any(|it| it.has(field)) {
                 all.push(format!("with {words}"));
             }
@@ -171,7 +195,11 @@ impl Reproduction {
         let mut all = Vec::new();
         for (operations, noun) in JOBS {
             if let count @ 2.. = self.count_of(operations) {
-                let overlap = if self.starts_before_awaiting(operations) { " at once" } else { "" };
+                let overlap = if self.starts_before_awaiting(operations) {
+                    " at once"
+                } else {
+                    ""
+                };
                 all.push(format!("with {}{overlap}", counted(count, noun)));
             }
         }
@@ -203,6 +231,9 @@ impl Reproduction {
             HOUR_S.. => (HOUR_S, "hour"),
             _ => return None,
         };
-        Some(format!("after {}", counted((waits_s / unit_s) as usize, unit)))
+        Some(format!(
+            "after {}",
+            counted((waits_s / unit_s) as usize, unit)
+        ))
     }
 }

@@ -135,7 +135,10 @@ mod tests {
             assert_eq!(format!("{again:?}"), format!("{plan:?}"));
         }
         let probe = Generated::of_id("generated/probe-global-indexes");
-        assert!(matches!(probe, Some(Generated::Probe(Feature::GlobalIndexes))));
+        assert!(matches!(
+            probe,
+            Some(Generated::Probe(Feature::GlobalIndexes))
+        ));
     }
 
     #[test]
@@ -148,7 +151,10 @@ mod tests {
             "probe-nothing",
             "",
         ] {
-            assert!(Generated::of_id(&format!("{GENERATED}{name}")).is_none(), "{name}");
+            assert!(
+                Generated::of_id(&format!("{GENERATED}{name}")).is_none(),
+                "{name}"
+            );
         }
     }
 }

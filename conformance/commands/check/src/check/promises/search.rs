@@ -15,8 +15,11 @@ use super::damage;
 use super::generated::{self, Generated};
 
 /// The paths that a service has only with point-in-time recovery.
-const OF_CONTINUOUS_BACKUPS: [Feature; 3] =
-    [Feature::PointInTime, Feature::SystemBackups, Feature::Exports];
+const OF_CONTINUOUS_BACKUPS: [Feature; 3] = [
+    Feature::PointInTime,
+    Feature::SystemBackups,
+    Feature::Exports,
+];
 
 pub struct Search {
     seed: u64,

@@ -31,7 +31,7 @@ pub struct Generation<'a> {
 /// Whether a run draws programs. A resumed one may have them in its file already.
 pub fn are_drawn(selection: &Selection, corpus: &Corpus) -> bool {
     let has_histories = corpus.cases.iter().any(|it| is_history(&it.id));
-    selection.is_of_promises && !selection.is_by_name() && !has_histories
+    selection.is_of_promises && !has_histories
 }
 
 /// The corpus with the programs that a run has drawn, so that they are reported like its cases.
@@ -67,7 +67,11 @@ impl CheckArgs {
 
     pub(super) fn search(&self, setup: &TargetSetup) -> Search {
         let allows_long_waits = self.max_wait.is_some() || self.aws.aws;
-        let waits_s = if allows_long_waits { LONG_REAL_WAITS_S } else { REAL_WAITS_S };
+        let waits_s = if allows_long_waits {
+            LONG_REAL_WAITS_S
+        } else {
+            REAL_WAITS_S
+        };
         let wait_s_max = waits_s.min(self.wait_s_max()) as i64;
         let has_real_clock = !setup.description.movable_clock;
         Search::new(self.seed.unwrap_or(0), has_real_clock.then_some(wait_s_max))

@@ -90,7 +90,9 @@ impl CheckCommand<'_> {
         let mut reproduction = None;
         if let Some(failure) = failures.find(is_breach) {
             let run_candidate = |it| service.run(it, run.trail.time_of_day_s);
-            reproduction = Box::pin(reproduce(case, &failure, limits, run_candidate)).await.ok();
+            reproduction = Box::pin(reproduce(case, &failure, limits, run_candidate))
+                .await
+                .ok();
         }
         Shrunk::new(self.corpus, &case.id, breach, reproduction.as_ref())
     }

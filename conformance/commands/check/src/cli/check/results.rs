@@ -79,7 +79,8 @@ impl CheckCommand<'_> {
         let started = Instant::now();
         let search = args.search(setup);
         let open_paths = |runs: &[CaseResult]| {
-            promises::open_paths(&self.report_of(runs, Some(setup), 0.0).promises)
+            let so_far = self.report_of(runs, Some(setup), 0.0);
+            promises::open_paths(&so_far.promises, self.selection)
         };
         let progress = Progress::of(true, cases.len(), &options).hinting(reruns.clone());
         let steering = Steering {

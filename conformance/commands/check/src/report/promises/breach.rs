@@ -145,7 +145,12 @@ pub struct Breach {
 }
 
 /// How a finding breaks a promise. `otherwise` is what a failure of its case means, if that is known.
-pub fn reason(promise: &Promise, otherwise: Option<&str>, case: &Case, finding: &Finding) -> Breach {
+pub fn reason(
+    promise: &Promise,
+    otherwise: Option<&str>,
+    case: &Case,
+    finding: &Finding,
+) -> Breach {
     let operation = finding.operation();
     let copy = match promise.path {
         Some(RecoveryPath::Export) => "the export",

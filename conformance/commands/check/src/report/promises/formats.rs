@@ -43,7 +43,10 @@ impl PromiseRow {
 
     /// The command that shows its failure.
     fn repeat<'a>(&self, report: &'a Report) -> Option<&'a str> {
-        let case = report.cases.iter().find(|it| Some(&it.id) == self.case.as_ref())?;
+        let case = report
+            .cases
+            .iter()
+            .find(|it| Some(&it.id) == self.case.as_ref())?;
         Some(&case.repeat)
     }
 }

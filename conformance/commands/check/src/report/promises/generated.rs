@@ -38,13 +38,20 @@ struct Recoveries<'a> {
 
 pub fn add(rows: &mut [PromiseRow], corpus: &Corpus, report: &Report, shrunk: &[Shrunk]) {
     let mut programs = Vec::new();
-    for run in report.cases.iter().filter(|it| it.id.starts_with(GENERATED)) {
+    for run in report
+        .cases
+        .iter()
+        .filter(|it| it.id.starts_with(GENERATED))
+    {
         let case = corpus.cases.iter().find(|it| it.id == run.id);
         programs.extend(case.map(|case| Ran { case, run }));
     }
     add_damage(rows, &programs, shrunk);
     for (row, promise) in rows.iter_mut().zip(Promise::all()) {
-        if let Some(path) = promise.path.filter(|_| row.is_open() && !row.is_inconclusive()) {
+        if let Some(path) = promise
+            .path
+            .filter(|_| row.is_open() && !row.is_inconclusive())
+        {
             add_gaps(row, path, &programs);
         }
     }
@@ -61,7 +68,9 @@ fn add_damage(rows: &mut [PromiseRow], programs: &[Ran<'_>], shrunk: &[Shrunk]) 
     all.sort_by_key(|(_, _, finding)| finding.step.index);
     // A promise comes after the one that it rests on, so that row is known by then.
     for (position, promise) in Promise::all().iter().enumerate() {
-        let base = rows.iter().find(|it| Some(it.id) == promise.rests_on.as_deref());
+        let base = rows
+            .iter()
+            .find(|it| Some(it.id) == promise.rests_on.as_deref());
         let known = base.and_then(|it| it.breach.clone());
         let is_own = |(program, path, finding): &&(Ran<'_>, RecoveryPath, &Finding)| {
             let shrunk = shrunk::of(shrunk, &program.case.id, finding);
@@ -105,7 +114,10 @@ fn is_breach_of(
 /// Says what the programs have not judged of a path on which they have found no damage.
 fn add_gaps(row: &mut PromiseRow, path: RecoveryPath, programs: &[Ran<'_>]) {
     let all = recoveries(path, programs);
-    if let Some((program, why)) = all.iter().find_map(|it| Some((it.history, doubt(it, path)?))) {
+    if let Some((program, why)) = all
+        .iter()
+        .find_map(|it| Some((it.history, doubt(it, path)?)))
+    {
         return row.overrule(Answer::NotJudged, why, Some(&program.case.id));
     }
     let planned_count: usize = all.iter().map(|it| it.planned_count).sum();
@@ -164,7 +176,8 @@ fn doubt(recoveries: &Recoveries<'_>, path: RecoveryPath) -> Option<String> {
     }
     let is_of_path = |it: &&Finding| RecoveryPath::of_comparison(case, &it.step) == Some(path);
     let findings = run.findings().into_iter();
-    let mut unjudged = findings.filter(|it| it.blamed == Blamed::Unjudged && it.shows_wrong_items());
+    let mut unjudged =
+        findings.filter(|it| it.blamed == Blamed::Unjudged && it.shows_wrong_items());
     unjudged.find(is_of_path).map(words::cause)
 }
 

@@ -18,7 +18,10 @@ impl Execution {
 
     /// Whether this probe shows `feature` to be working, broken or missing.
     pub(crate) fn support(&self, feature: Feature) -> Support {
-        let is_broken = self.all_findings().iter().any(|it| feature.is_broken_by(it));
+        let is_broken = self
+            .all_findings()
+            .iter()
+            .any(|it| feature.is_broken_by(it));
         match self.inconclusive_verdict() {
             Some((Verdict::Unsupported, _)) => Support::Missing,
             None if !is_broken => Support::Works,

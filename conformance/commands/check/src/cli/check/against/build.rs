@@ -153,7 +153,8 @@ impl<'a> Build<'a> {
         options.shared = shared.cloned().unwrap_or(options.shared);
         options.policy.spares_blame = self.spares_blame.get();
         let steering = Steering {
-            progress: Progress::of(shows_progress, cases.len(), &options),
+            progress: Progress::of(shows_progress, cases.len(), &options).into(),
+            generation: None,
             // Any other second run would hide from the comparison what strikes by chance.
             reruns: RerunPolicy {
                 doubts_clock: true,
