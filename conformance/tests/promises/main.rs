@@ -15,6 +15,7 @@ mod limits;
 #[path = "../mutants/model.rs"]
 mod model;
 mod profile;
+mod rates;
 
 use lookback_allocator as _;
 use lookback_check::report::promises::{Answer, add_throttles};

@@ -24,6 +24,7 @@ pub mod names;
 pub mod operations;
 pub mod paths;
 mod programs;
+pub mod rates;
 pub mod schema;
 mod size;
 pub mod step;

@@ -20,7 +20,7 @@ use lookback_traffic::dataset::{self, Dataset};
 use serde_json::{Value, json};
 
 use crate::case::fault::Fault;
-use crate::case::{TableSpec, generated};
+use crate::case::{TableSpec, generated, rates};
 use crate::json::Json;
 use crate::margins::{EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S};
 pub use action::{Action, Call, Each, Group, Overlap, Restart, Round};
@@ -61,6 +61,7 @@ fn waits_s(steps: &[Action], lag_s: f64) -> f64 {
     let lengths = steps.iter().map(|step| match step {
         Action::Wait(wait) => wait.length_s(lag_s),
         Action::Each(each) => each.rounds() as f64 * waits_s(&each.steps, lag_s),
+        Action::Call(call) => rates::waits_s(call),
         _ => 0.0,
     });
     lengths.sum()

@@ -12,6 +12,7 @@
 //! | `invariant`, `describe` | whatever should be recoverable is recovered and compared, and the service is asked to describe it |
 //! | `fixed`, `probes`, `sample` | the fixed lists: those for the catalogue, and one for each [`Feature`] |
 //! | `draw`, `random` | the random lists |
+//! | `rates` | programs of another kind, which stay within the documented rates and quotas in drawn patterns |
 //! | `goal` | what a run should try at least once, at which some random lists aim |
 //! | `script`, `late_copies` | the result: the runner's own program, and what each of its steps checks |
 //!
@@ -50,6 +51,7 @@ mod options;
 mod precondition;
 mod probes;
 mod random;
+mod rates;
 mod refusal;
 mod sample;
 mod script;
@@ -71,6 +73,7 @@ pub use fixed::fixed_scripts;
 pub use goal::{Goal, GoalGroup, PageChange};
 use machine::Machine;
 pub use probes::QUICK_PROBE_S;
+pub use rates::rate_programs;
 pub use script::{Origin, Script};
 
 /// An item or a key in DynamoDB JSON. Its strings may refer to the variables of the case.

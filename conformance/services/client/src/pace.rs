@@ -26,14 +26,19 @@ pub fn per_second(operation: &str) -> Option<u32> {
     }
 }
 
-/// The shared rate of table operations, applied after the first throttle. AWS limits them together but documents no figure.
-const TABLE_OPERATIONS_PER_SECOND: u32 = 10;
+/// The shared rate of the operations that change tables. AWS documents no figure, but was seen to throttle 4 in 10 of a quick
+/// series of CreateTable (aws-controllers-k8s/dynamodb-controller, DDB-TABLE-132).
+const TABLE_CHANGES_PER_SECOND: u32 = 5;
+/// The shared rate of those that read tables. It applies after the first throttle, because bursts of them have passed (RATE-015).
+const TABLE_READS_PER_SECOND: u32 = 10;
+const TABLE_CHANGES: &str = "table changes";
+const TABLE_READS: &str = "table reads";
 
 /// The name of an operation's token bucket.
 fn bucket(operation: &str) -> &str {
     match operation {
-        "CreateTable" | "DeleteTable" | "DescribeTable" | "ListTables" | "UpdateTable"
-        | "UpdateTimeToLive" => "tables",
+        "CreateTable" | "DeleteTable" | "UpdateTable" | "UpdateTimeToLive" => TABLE_CHANGES,
+        "DescribeTable" | "ListTables" => TABLE_READS,
         other => other,
     }
 }
@@ -50,12 +55,12 @@ impl Pacer {
     pub fn reserve(&self, caller: Caller, operation: &str, now: Instant) -> Duration {
         let mut full_at = self.full_at.lock().unwrap_or_else(PoisonError::into_inner);
         let key = (caller, bucket(operation).to_owned());
-        let rate_after_throttle = || {
-            full_at
-                .contains_key(&key)
-                .then_some(TABLE_OPERATIONS_PER_SECOND)
+        let rate = match bucket(operation) {
+            TABLE_CHANGES => Some(TABLE_CHANGES_PER_SECOND),
+            TABLE_READS => full_at.get(&key).map(|_| TABLE_READS_PER_SECOND),
+            _ => per_second(operation),
         };
-        let Some(rate) = per_second(operation).or_else(rate_after_throttle) else {
+        let Some(rate) = rate else {
             return Duration::ZERO;
         };
         let interval = Duration::from_secs(1) / rate;
@@ -71,7 +76,7 @@ impl Pacer {
     /// Delays subsequent calls after a throttle.
     pub(crate) fn delay_until(&self, caller: Caller, operation: &str, until: Instant) {
         let bucket = bucket(operation);
-        if bucket == "tables" || per_second(operation).is_some() {
+        if [TABLE_CHANGES, TABLE_READS].contains(&bucket) || per_second(operation).is_some() {
             let mut full_at = self.full_at.lock().unwrap_or_else(PoisonError::into_inner);
             let bucket_full_at = full_at.entry((caller, bucket.to_owned())).or_insert(until);
             *bucket_full_at = (*bucket_full_at).max(until);
@@ -133,12 +138,19 @@ mod tests {
     }
 
     #[test]
-    fn table_operations_share_a_bucket_after_a_throttle() {
+    fn changes_of_tables_share_a_bucket_from_the_start() {
+        let (pacer, now) = (Pacer::default(), Instant::now());
+        assert_eq!(waits_ms(&pacer, "CreateTable", 3, now), [0, 0, 200]);
+        assert_eq!(waits_ms(&pacer, "DeleteTable", 1, now), [400]);
+    }
+
+    #[test]
+    fn reads_of_tables_share_a_bucket_after_a_throttle() {
         let (pacer, now) = (Pacer::default(), Instant::now());
         assert_eq!(waits_ms(&pacer, "DescribeTable", 2, now), [0, 0]);
-        pacer.delay_until(Caller::Own, "CreateTable", now + Duration::from_secs(2));
+        pacer.delay_until(Caller::Own, "ListTables", now + Duration::from_secs(2));
         assert_eq!(waits_ms(&pacer, "DescribeTable", 2, now), [1_600, 1_700]);
-        assert_eq!(waits_ms(&pacer, "DeleteTable", 1, now), [1_800]);
+        assert_eq!(waits_ms(&pacer, "ListTables", 1, now), [1_800]);
         assert_eq!(waits_ms(&pacer, "PutItem", 1, now), [0]);
     }
 

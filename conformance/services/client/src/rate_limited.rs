@@ -1,10 +1,10 @@
-//! Wraps a target with rate limits, retries of throttled calls, and tracking of in-flight calls.
+//! Wraps a target with rate limits, retries of throttled calls, patience with an outage, and tracking of in-flight calls.
 //!
 //! Each call runs in its own task, so it completes even if its caller is cancelled. Cleanup waits for these calls, because a
 //! table that one of them creates could otherwise appear after cleanup has listed the tables to delete.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -14,7 +14,10 @@ use tokio::time::Instant;
 use crate::Answer;
 use crate::in_flight::InFlight;
 use crate::pace::Pacer;
+use crate::retry::{Backoff, is_read};
+use crate::s3::S3Error;
 use crate::target::{Caller, RawAnswer, Request, Target, Unreachable};
+use crate::wrapper::{Pending, S3Reply, S3Request};
 
 /// The maximum number of retries of a throttled call.
 const RETRIES_MAX: u32 = 12;
@@ -22,6 +25,8 @@ const RETRIES_MAX: u32 = 12;
 const FIRST_PAUSE_MS: u64 = 400;
 /// The longest pause after a throttle, in milliseconds.
 const PAUSE_MS_MAX: u64 = 10_000;
+/// How long a request waits for a service that does not respond.
+const OUTAGE_MAX: Duration = Duration::from_secs(300);
 
 /// A target whose calls stay within DynamoDB's account-level rate limits.
 pub struct RateLimitedTarget {
@@ -29,6 +34,8 @@ pub struct RateLimitedTarget {
     pacer: Pacer,
     in_flight: InFlight,
     throttles: AtomicUsize,
+    /// Whether requests wait for the end of an outage. That ends when one outage has lasted too long.
+    is_patient: AtomicBool,
     /// The error message, once the credentials have stopped working. No call is sent after that.
     expired: SetOnce<String>,
 }
@@ -41,8 +48,14 @@ impl RateLimitedTarget {
             pacer: Pacer::default(),
             in_flight: InFlight::default(),
             throttles: AtomicUsize::new(0),
+            is_patient: AtomicBool::new(false),
             expired: SetOnce::new(),
         }
+    }
+
+    /// Says whether requests wait for minutes while the service does not respond, for a run that is worth it.
+    pub fn set_patient(&self, is_patient: bool) {
+        self.is_patient.store(is_patient, Ordering::Relaxed);
     }
 
     /// The number of throttled calls that were repeated.
@@ -100,23 +113,53 @@ impl RateLimitedTarget {
         crate::in_flight::response_of(call).await
     }
 
-    async fn call_with_retries(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
-        let mut retries = 0;
+    /// Pauses, and returns whether to send a request again that got no response. A write is repeated only if it was never sent.
+    async fn outlasts(&self, error: &Unreachable, is_read: bool, outage: &mut Backoff) -> bool {
+        let is_repeatable = is_read || matches!(error, Unreachable::Refused(_));
+        if !is_repeatable || !error.is_transient() || !self.is_patient.load(Ordering::Relaxed) {
+            return false;
+        }
+        let has_patience = outage.retries_unanswered(error).await;
+        self.is_patient.fetch_and(has_patience, Ordering::Relaxed);
+        has_patience
+    }
+
+    async fn send_to_s3(&self, request: S3Request<'_>) -> Result<S3Reply, S3Error> {
+        let mut outage = outage_backoff();
         loop {
-            let wait = self.pacer.reserve(
-                request.caller,
-                &request.operation,
-                Instant::now().into_std(),
-            );
-            tokio::time::sleep(wait).await;
-            let raw = self.call_authenticated(request).await?;
+            match request.clone().send(self.inner.as_ref()).await {
+                Err(S3Error::Unreachable(error))
+                    if self.outlasts(&error, request.is_read(), &mut outage).await => {}
+                reply => return reply,
+            }
+        }
+    }
+
+    async fn call_with_retries(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let (mut retries, mut outage) = (0, outage_backoff());
+        loop {
+            if !request.keeps_own_pace {
+                let now = Instant::now().into_std();
+                let wait = self.pacer.reserve(request.caller, &request.operation, now);
+                tokio::time::sleep(wait).await;
+            }
+            let raw = match self.call_authenticated(request).await {
+                Err(error)
+                    if self
+                        .outlasts(&error, is_read(&request.operation), &mut outage)
+                        .await =>
+                {
+                    continue;
+                }
+                response => response?,
+            };
             if let Some(why) =
                 authorization_problem(&raw).or_else(|| bucket_access_denial(request, &raw))
             {
                 let code = Answer::new(raw).error().map(str::to_owned);
                 return Err(Unreachable::Denied { code, why });
             }
-            if retries >= RETRIES_MAX || !is_rate_exceeded(&raw) {
+            if request.keeps_own_pace || retries >= RETRIES_MAX || !is_rate_exceeded(&raw) {
                 return Ok(raw);
             }
             let pause = Duration::from_millis((FIRST_PAUSE_MS << retries).min(PAUSE_MS_MAX));
@@ -128,6 +171,10 @@ impl RateLimitedTarget {
             tokio::time::sleep(pause).await;
         }
     }
+}
+
+fn outage_backoff() -> Backoff {
+    Backoff::default().with_patience(OUTAGE_MAX)
 }
 
 /// Describes a rejection by an IAM policy or for an expired token. These are problems of the user's setup and must not fail a
@@ -221,6 +268,10 @@ impl crate::wrapper::Wrapper for RateLimitedTarget {
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(self.call_with_retries(request))
+    }
+
+    fn s3<'a>(&'a self, request: S3Request<'a>) -> Pending<'a, S3Reply, S3Error> {
+        Box::pin(self.send_to_s3(request))
     }
 }
 

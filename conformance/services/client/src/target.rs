@@ -180,6 +180,8 @@ pub struct Request {
     pub caller: Caller,
     /// Closes the connection early, so that there is no response.
     pub cut: Option<Cut>,
+    /// Whether its sender tests a rate. Nothing on the way then delays it, or repeats it after a throttle.
+    pub keeps_own_pace: bool,
 }
 
 impl Request {

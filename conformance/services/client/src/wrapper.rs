@@ -58,6 +58,7 @@ pub trait Wrapper: Send + Sync {
 }
 
 /// A call of a method of [`Buckets`].
+#[derive(Clone)]
 pub struct S3Request<'a> {
     /// The method, with its further arguments.
     pub action: S3Action<'a>,
@@ -68,6 +69,7 @@ pub struct S3Request<'a> {
 }
 
 /// The methods of [`Buckets`].
+#[derive(Clone)]
 pub enum S3Action<'a> {
     Names,
     List,

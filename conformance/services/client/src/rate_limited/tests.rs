@@ -113,6 +113,43 @@ async fn calls_are_delayed_to_stay_within_the_rate_limit() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_call_that_tests_a_rate_is_neither_delayed_nor_repeated() {
+    let target = RateLimitedTarget::new(slow_target(1, 0));
+    let request = Request {
+        keeps_own_pace: true,
+        ..Request::of("ListBackups", &json!({}))
+    };
+    let started = Instant::now();
+    let calls = futures::future::join_all((0..6).map(|_| target.call(&request))).await;
+    let statuses = Vec::from_iter(calls.into_iter().map(|it| it.unwrap().status));
+    assert_eq!(statuses, [400, 200, 200, 200, 200, 200]);
+    assert_eq!(started.elapsed(), Duration::ZERO);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_patient_target_outlasts_a_short_outage_and_sends_no_write_twice() {
+    let refused = Unreachable::Refused("refused".to_owned());
+    let broken = Unreachable::Broken("reset".to_owned());
+    for (is_patient, operation, failure, outage_s, is_answered) in [
+        (true, "PutItem", refused.clone(), 290, true),
+        (true, "GetItem", broken.clone(), 290, true),
+        (true, "PutItem", broken, 1, false),
+        (true, "PutItem", refused.clone(), 400, false),
+        (false, "PutItem", refused, 1, false),
+    ] {
+        let end = Instant::now() + Duration::from_secs(outage_s);
+        let service = Scripted::new(move |_, _| match Instant::now() < end {
+            true => Err(failure.clone()),
+            false => Ok((200, json!({}))),
+        });
+        let target = RateLimitedTarget::new(Arc::new(service));
+        target.set_patient(is_patient);
+        let response = target.call(&Request::of(operation, &json!({}))).await;
+        assert_eq!(response.is_ok(), is_answered, "{operation}, {outage_s} s");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn no_call_is_sent_once_the_credentials_have_expired() {
     let service = Arc::new(Scripted::new(|_, _| {
         error(400, "ExpiredTokenException", "")

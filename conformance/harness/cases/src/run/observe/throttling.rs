@@ -14,6 +14,7 @@
 
 pub(crate) mod load;
 mod moment;
+mod sender;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -22,6 +23,7 @@ use lookback_client::pace::per_second;
 use lookback_client::{Description, Request};
 
 use super::env::Env;
+use crate::case::rates::QUIET_S;
 use crate::finding::{Finding, Got, Place, Wanted};
 use crate::journal::Stop;
 use crate::program::Program;
@@ -44,8 +46,6 @@ const RATE_CLAUSES: [(&str, &str); 7] = [
 const CAPACITY_CLAUSES: [&str; 3] = ["BACKUP-CREATE-009", "RESTORE-031", "EXPORT-FULL-011"];
 /// The pause after the calls of a second, in seconds. It is a little longer than that, for services with a coarse clock.
 const PAUSE_S: f64 = 1.1;
-/// The pause before the first paced call, in which the service forgets the calls of earlier cases, in seconds.
-const QUIET_S: f64 = 2.0;
 
 /// The throttles of a run, and the cases that need a paced run because of them.
 #[derive(Debug, Default)]
