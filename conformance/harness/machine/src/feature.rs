@@ -50,6 +50,12 @@ pub enum Feature {
     NoLag,
     /// A restore to a time after the latest restorable one is accepted.
     RecentRestores,
+    /// CreateTable accepts a stream, encryption, a class, maxima and tags, whether or not they have an effect.
+    InitialSettings,
+    /// Tags can be added and removed.
+    Tags,
+    /// A protected table cannot be deleted.
+    ProtectedTables,
 }
 
 /// One line of [`FEATURES`].
@@ -112,6 +118,11 @@ impl Feature {
     /// The features that matter only on a real clock, because they save waits.
     pub(crate) const OF_REAL_CLOCK: [Self; 2] = [Self::NoLag, Self::RecentRestores];
 
+    /// The parts of [`Self::DeletionProtection`], which ordinary programs use one by one. A service that lacks one may lose items
+    /// because of another.
+    pub(crate) const OF_SETTINGS: [Self; 3] =
+        [Self::InitialSettings, Self::Tags, Self::ProtectedTables];
+
     /// The features of programs on a movable clock, each after those that it needs.
     pub fn all() -> impl Iterator<Item = Self> {
         FEATURES.into_iter().map(|row| row.feature)
@@ -127,6 +138,9 @@ impl Feature {
         match self {
             Self::NoLag => "exact restores to a point in time",
             Self::RecentRestores => "restores to a recent time",
+            Self::InitialSettings => "optional settings of new tables",
+            Self::Tags => "tags",
+            Self::ProtectedTables => "deletion protection",
             _ => {
                 let row = FEATURES.iter().find(|row| row.feature == self);
                 row.known("the name of a feature").name

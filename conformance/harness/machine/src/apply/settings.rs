@@ -4,7 +4,7 @@
 //! `writers` are other clients that write while the request is in flight.
 
 use lookback_cases::json::Json;
-use lookback_cases::program::Call;
+use lookback_cases::program::{Action, Call};
 use serde_json::{Value, json};
 
 use super::NOT_READY_ERRORS;
@@ -127,7 +127,14 @@ impl Machine {
     fn change_field(&mut self, name: Name, field: &Value, writers: Option<&Writers>) {
         self.state.existing_mut(name).limited_change_count += 1;
         self.label_next_steps("change of a setting", "TABLE-009");
+        let position_of_request = self.program.steps.len();
         self.update_table(name, field.clone(), writers);
+        if self.is_ordinary()
+            && let Some(Action::Call(request)) = self.program.steps.get_mut(position_of_request)
+        {
+            // No probe has asked for this change, and the items have to be right whether or not the service makes it.
+            request.observe = true;
+        }
         self.await_indexes_and_encryption(name);
     }
 

@@ -75,6 +75,9 @@ const SHIFTS: [Shift; 3] = [
     },
 ];
 
+/// The seed shifts the turns that programs take at key types and settings by less than this.
+const ROTATION_COUNT: u64 = 1_000;
+
 const PATHS: [Feature; 4] = [
     Feature::Backups,
     Feature::SystemBackups,
@@ -109,6 +112,7 @@ impl OrdinaryPlan {
     /// [`Feature::NoLag`], if the caller knows that the service has it.
     pub fn features() -> impl Iterator<Item = Feature> {
         let unused = [
+            Feature::DeletionProtection,
             Feature::IncrementalExports,
             Feature::OpenPeriods,
             Feature::FilteredExports,
@@ -119,7 +123,8 @@ impl OrdinaryPlan {
             Feature::GzipMembers,
             Feature::ZstdFrames,
         ];
-        Feature::all().filter(move |feature| !unused.contains(feature))
+        let used = Feature::all().filter(move |feature| !unused.contains(feature));
+        used.chain(Feature::OF_SETTINGS)
     }
 
     /// Draws the program. It depends on nothing but the plan. It has no steps if the plan leaves it nothing to do.
@@ -143,7 +148,7 @@ impl OrdinaryPlan {
 
         let mut rng = SeededRng::new(self.seed, self.number);
         let time_of_day_s = u32::try_from(rng.below(DAY_S.into())).ok();
-        let world = World::everyday(&mut rng, self.seed.wrapping_add(self.number));
+        let world = World::everyday(&mut rng, self.seed % ROTATION_COUNT + self.number);
         let mut draw = Draw::in_world(rng, world, Machine::new(purpose, state));
         match shift {
             None => SCENES.get(position as usize).known("a scene")(&mut draw),

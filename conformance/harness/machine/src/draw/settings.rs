@@ -41,7 +41,7 @@ const SECOND_INDEX_EXTRA_UNITS: u64 = 100;
 
 /// The feature that a program needs for the *extras* of a table: its class, encryption, maxima, tags and deletion protection. The variant
 /// is named after only one of them. Users know it as "optional settings of tables".
-pub(super) const EXTRAS_FEATURE: Feature = Feature::DeletionProtection;
+const EXTRAS_FEATURE: Feature = Feature::DeletionProtection;
 pub(super) const STREAM_VIEWS: [&str; 4] =
     ["KEYS_ONLY", "OLD_IMAGE", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"];
 const STANDARD: &str = "STANDARD";
@@ -139,6 +139,34 @@ impl Draw {
             fields.set("DeletionProtectionEnabled", self.can_end_protection());
         }
         self.apply(Self::creation(name, definition, options, fields));
+    }
+
+    /// The CreateTable of an ordinary program. It has each optional setting now and then, and one of them for certain: they take turns.
+    pub fn everyday_creation(
+        &mut self,
+        name: Name,
+        definition: Definition,
+        turn: u64,
+    ) -> Operation {
+        let [has_stream, has_encryption, has_class, has_maxima, has_tags] =
+            [0, 1, 2, 3, 4].map(|own_turn| {
+                (turn % 6 == own_turn || self.rng.chance(15)) && self.has(Feature::InitialSettings)
+            });
+        let encryption = self
+            .rng
+            .one_of(&[Encryption::ManagedKey, Encryption::NamedKey]);
+        let options = RequestOptions {
+            encryption: has_encryption.then_some(encryption),
+            has_maxima,
+            ..RequestOptions::default()
+        };
+        let view = self.rng.one_of(&STREAM_VIEWS);
+        let fields = json!({
+            "StreamSpecification": has_stream.then(|| json!({ "StreamEnabled": true, "StreamViewType": view })),
+            "TableClass": has_class.then_some(INFREQUENT_ACCESS),
+            "Tags": has_tags.then(|| json!([{ "Key": "team", "Value": "billing" }])),
+        });
+        Self::creation(name, definition, options, fields)
     }
 
     /// On a real clock, there may be no time to turn deletion protection off again.

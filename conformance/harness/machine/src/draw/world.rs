@@ -57,6 +57,8 @@ pub(super) struct World {
     /// The attribute that usually holds the time to live, and one that sometimes does.
     pub expiry_name: &'static str,
     pub other_expiry_name: &'static str,
+    /// A number that differs by one between consecutive programs, for choices that they take turns at.
+    pub rotation: u64,
     /// The folders of its uploads so far.
     pub folders: Vec<UploadFolder>,
     /// The chance that a table has each of its possible indexes.
@@ -95,6 +97,7 @@ impl World {
             rank_key: Attribute::new("h", rng.one_of(&[S, N, B])),
             expiry_name: rng.pick(EXPIRES, &expiry_names),
             other_expiry_name: rng.pick(EXPIRES, &expiry_names),
+            rotation: plan.number,
             folders: Vec::new(),
             index_percent: index_percent(rng, plan),
             has_small_data: plan.has_small_data,
@@ -124,6 +127,7 @@ impl World {
             rank_key: Attribute::new("h", rng.one_of(&[S, N, B])),
             expiry_name: EXPIRES,
             other_expiry_name: EXPIRES,
+            rotation,
             folders: Vec::new(),
             index_percent: rng.one_of(&[0, 25, INDEX_PERCENT]),
             has_small_data: true,

@@ -101,6 +101,13 @@ pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
             ..Definition::of(&KEYS)
         })),
         Feature::DeletionProtection => every_optional_setting(),
+        Feature::InitialSettings => table_with_every_initial_setting(),
+        Feature::Tags => on_plain_table(vec![Configure(TABLE, Setting::ToggleTag); 2]),
+        Feature::ProtectedTables => on_plain_table([
+            Configure(TABLE, Setting::ToggleProtection),
+            DeleteTable(TABLE),
+            Configure(TABLE, Setting::ToggleProtection),
+        ]),
         Feature::TimeToLive => expiry_of_one_item(),
     }
 }
@@ -315,6 +322,23 @@ fn every_optional_setting() -> Vec<Operation> {
         Configure(TABLE, Setting::ToggleProtection),
         DeleteTable(TABLE),
         Configure(TABLE, Setting::ToggleProtection),
+        check_present(),
+    ]
+}
+
+fn table_with_every_initial_setting() -> Vec<Operation> {
+    vec![
+        Operation::CreateTable {
+            name: TABLE,
+            definition: Definition::of(&KEYS),
+            options: RequestOptions::FULLEST,
+            fields: json!({
+                "StreamSpecification": { "StreamEnabled": true, "StreamViewType": "NEW_IMAGE" },
+                "TableClass": "STANDARD_INFREQUENT_ACCESS",
+                "Tags": [{ "Key": "team", "Value": "a" }],
+            }),
+        },
+        put(item("a", "first")),
         check_present(),
     ]
 }

@@ -7,7 +7,7 @@ use lookback_cases::json::Json;
 use super::captures::Capture;
 use crate::attribute::{Scalar, with_attributes};
 use crate::definition::{CAPACITY_UNITS, GLOBAL_INDEXES};
-use crate::draw::settings::{EXTRAS_FEATURE, STREAM_VIEWS};
+use crate::draw::settings::STREAM_VIEWS;
 use crate::draw::{Draw, Generator, everyday};
 use crate::operation::Operation::{
     self, Await, Configure, CreateBackup, DeleteBackup, LookForBackup, Namesake, StrayExport, Wait,
@@ -21,6 +21,9 @@ use crate::{Feature, Item};
 
 /// A time to live that no program reaches.
 const DISTANT_EXPIRY_S: i64 = 3_000 * DAY_S;
+
+/// The feature that shows that a service has UpdateTable at all. It may still reject a change of another field.
+const UPDATES_TABLES: Feature = Feature::CapacityChanges;
 
 #[derive(Clone, Copy)]
 pub(super) struct Event {
@@ -46,11 +49,11 @@ pub(super) const EVENTS: [Event; 40] = [
     with(Feature::IndexChanges, Draw::remove_global_index),
     with(Feature::CapacityChanges, Draw::change_billing_mode),
     with(Feature::CapacityChanges, Draw::raise_capacity),
-    with(EXTRAS_FEATURE, |draw, table| draw.change_table_field(table, "TableClass")),
-    with(EXTRAS_FEATURE, |draw, table| draw.change_table_field(table, "SSESpecification")),
-    with(EXTRAS_FEATURE, |draw, table| draw.change_table_field(table, "OnDemandThroughput")),
-    with(EXTRAS_FEATURE, |draw, table| draw.apply_all(vec![Configure(table, Setting::ToggleTag); 2])),
-    with(EXTRAS_FEATURE, Draw::protect_and_try_to_delete),
+    with(UPDATES_TABLES, |draw, table| draw.change_table_field(table, "TableClass")),
+    with(UPDATES_TABLES, |draw, table| draw.change_table_field(table, "SSESpecification")),
+    with(UPDATES_TABLES, |draw, table| draw.change_table_field(table, "OnDemandThroughput")),
+    with(Feature::Tags, |draw, table| draw.apply_all(vec![Configure(table, Setting::ToggleTag); 2])),
+    with(Feature::ProtectedTables, Draw::protect_and_try_to_delete),
     with(Feature::TimeToLive, Draw::set_distant_time_to_live),
     // Its recovery window.
     always(Draw::turn_recovery_on),

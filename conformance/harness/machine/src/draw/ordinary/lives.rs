@@ -75,7 +75,11 @@ impl Draw {
             .schema
             .clone();
         let definition = self.any_definition(&schema, self.world.index_percent);
-        let creation = self.any_creation(name, definition);
+        let creation = self.everyday_creation(
+            name,
+            definition,
+            self.world.rotation + self.state().tables.len() as u64,
+        );
         self.apply(creation);
     }
 
