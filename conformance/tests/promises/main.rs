@@ -8,6 +8,7 @@
     reason = "the slow tier uses the rest of its modules"
 )]
 
+mod consumer;
 mod generated;
 #[path = "../hooks/mod.rs"]
 mod hooks;
@@ -16,6 +17,7 @@ mod limits;
 mod model;
 mod profile;
 mod rates;
+mod timeline;
 
 use lookback_allocator as _;
 use lookback_check::report::promises::{Answer, add_throttles};

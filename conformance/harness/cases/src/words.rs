@@ -351,6 +351,7 @@ pub fn cause(finding: &Finding) -> String {
             format!("{culprit}: items change without a write")
         }
         (Wanted::ScannedItems, _) => format!("{culprit}: a valid Scan is rejected with {got}"),
+        (Wanted::Manifests, _) => format!("an export has {got}"),
         (Wanted::ReadableFiles, _) => format!("{culprit}: {got}"),
         _ if is_data && is_from_call => format!("{culprit}: wrong items from {operation}"),
         _ if is_data => format!("{culprit}: wrong items"),

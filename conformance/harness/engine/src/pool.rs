@@ -42,6 +42,8 @@ pub struct Pool {
     jobs: usize,
     /// See [`Self::keeping_ports`].
     keeps_ports: bool,
+    /// See [`Self::with_one_timeline`].
+    pub(crate) has_one_timeline: bool,
     slots: Slots,
     /// Whether each process has a store of its own, once that has been tested.
     are_independent: OnceCell<bool>,
@@ -92,6 +94,7 @@ impl Pool {
             has_movable_clock,
             jobs,
             keeps_ports: false,
+            has_one_timeline: false,
             slots: Slots::new(jobs),
             are_independent: OnceCell::new(),
             failed_start: OnceLock::new(),
@@ -130,6 +133,16 @@ impl Pool {
     pub fn keeping_ports(self) -> Self {
         Self {
             keeps_ports: true,
+            ..self
+        }
+    }
+
+    /// For a run that has to end soon after its longest program, although the clock is real. No wait is repeated, and programs about
+    /// the rate limits run alone while the others wait, which those have to tolerate. This changes nothing on a movable clock.
+    #[must_use]
+    pub fn with_one_timeline(self) -> Self {
+        Self {
+            has_one_timeline: !self.has_movable_clock,
             ..self
         }
     }

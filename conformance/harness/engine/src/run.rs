@@ -147,9 +147,18 @@ impl Engine {
             queued.partition(|it| may_break_target(it.program));
         if self.pool.is_shared() {
             // Their waits then overlap with the rest.
-            safe.sort_by_cached_key(|it| Reverse(estimated_idle_s(it.program) as u64));
+            safe.sort_by_cached_key(|it| {
+                let idle_s = estimated_idle_s(it.program) as u64;
+                (self.runs_alone(it.program), Reverse(idle_s))
+            });
         }
         (safe, risky)
+    }
+
+    /// Whether the calls of others would count towards a rate that the program tests, and its own would get those throttled.
+    /// That is so for the catalogue's group of such cases, which take seconds.
+    fn runs_alone(&self, program: &Program) -> bool {
+        program.id.starts_with("rate/") && self.pool.has_one_timeline && self.pool.is_shared()
     }
 
     pub(crate) fn new_number(&self) -> usize {
@@ -292,6 +301,9 @@ impl Engine {
         recorded: Recorded,
     ) -> Result<CaseResult, TargetLost> {
         let (health, seat) = (lease.health(), lease.seat());
+        if self.runs_alone(program) {
+            seat.slot.run_alone().await;
+        }
         if let Some(skipped) = health.register_start(program) {
             return Ok(skipped);
         }

@@ -104,6 +104,9 @@ pub struct ObjectStep {
 pub struct ExportStep {
     /// The export's ARN.
     pub export: String,
+    /// `true`: its data files have to be found as a consumer finds them, from `ExportManifest` through both manifests.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_manifests: bool,
     /// The export must hold exactly these items: a list, or a variable that holds one.
     ///
     /// `{"$data": DATASET}` stands for the items of a dataset. The `items`, `records` and `lines` of the body then stay empty.

@@ -102,7 +102,7 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
         json!({ "description": description, "type": "object", "additionalProperties": { "type": "integer", "minimum": 0 } })
     };
     let detours = json!({
-        "description": "`true`: a write that the service does not offer is replaced by PutItem and DeleteItem.",
+        "description": "`true`: a write that the service does not offer is replaced by PutItem and DeleteItem, and such a call that changes no items is left out.",
         "type": "boolean",
     });
     let meanwhile = counts("another client sends while it waits for its response");

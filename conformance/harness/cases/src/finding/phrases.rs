@@ -46,6 +46,7 @@ pub(crate) fn expected(finding: &Finding) -> String {
         Wanted::NoSecondEffect => NO_SECOND_EFFECT.to_owned(),
         Wanted::ScannedItems => "the items of a Scan".to_owned(),
         Wanted::ReadableFiles => "readable data files".to_owned(),
+        Wanted::Manifests => "manifests that lead to the data files".to_owned(),
         Wanted::Items if finding.early_end_verdict().is_some() => "the rest of the case".to_owned(),
         Wanted::Items => "the items".to_owned(),
         Wanted::Status(text) | Wanted::Words(text) | Wanted::Phrase(text) => text.clone(),

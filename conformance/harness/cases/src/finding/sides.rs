@@ -76,6 +76,8 @@ pub enum Wanted {
     ScannedItems,
     /// Data files of an export that can be read.
     ReadableFiles,
+    /// Manifests that lead from the description of an export to its data files.
+    Manifests,
     /// The items that a step compares.
     Items,
     /// What only people read. Nothing depends on these words.

@@ -88,6 +88,31 @@ impl Inconsistencies {
     }
 }
 
+/// Where the way from the description of an export to the list of its data files ends.
+#[derive(Clone, Copy)]
+pub enum DeadEnd {
+    UnnamedSummary,
+    MissingSummary,
+    UnnamedFileManifest,
+    MissingFileManifest,
+}
+
+impl DeadEnd {
+    pub fn finding(self) -> Finding {
+        let got = match self {
+            Self::UnnamedSummary => "no ExportManifest",
+            Self::MissingSummary => "no manifest at its ExportManifest",
+            Self::UnnamedFileManifest => "no manifestFilesS3Key in its manifest",
+            Self::MissingFileManifest => "no manifest at its manifestFilesS3Key",
+        };
+        let got = Got::Phrase(got.to_owned());
+        Finding {
+            clause: Some("EXPORT-FORMAT-025".to_owned()),
+            ..Finding::at("/manifests", Wanted::Manifests, got)
+        }
+    }
+}
+
 /// A service that ignores the format has not written what was asked for, whatever it calls its files.
 pub fn requested_format(asked: &Value) -> Format {
     match asked.text("ExportFormat") {

@@ -9,7 +9,7 @@
 //! | allow for what a correct service may do | [`propagation`], [`real_time`], [`overtime`], [`filling`], [`transient`], [`throttling`], [`short_page`] |
 //! | find defects that no step expects | [`relations`], [`refusals`], [`passed_over`], [`stuck`] |
 //! | gather the evidence for blame and for the story | [`control`], [`twins`], [`scratch_model`], [`assembled`], [`printed`] |
-//! | get past what the service does not offer | [`detour`], [`lacks`], [`omitted_indexes`] |
+//! | get past what the service does not offer | [`detour`], [`unoffered`], [`lacks`], [`omitted_indexes`] |
 //! | learn the service's account and time | [`identity`], [`service_clock`] |
 
 pub(super) mod assembled;
@@ -44,4 +44,5 @@ pub(super) mod stuck;
 pub(super) mod throttling;
 pub(super) mod transient;
 pub(super) mod twins;
+mod unoffered;
 pub(super) mod variables;

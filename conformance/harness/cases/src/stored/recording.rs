@@ -42,6 +42,8 @@ impl Added {
     pub const STATUS_OF_PASS: Self = Self("proves_status_of_pass");
     pub const SIGHTED_STATUS: Self = Self("sights_status");
     pub const OPPOSITE_CONDITION: Self = Self("tries_opposite_condition");
+    pub const EARLY_LAG: Self = Self("measures_lag_early");
+    pub const PAST_UNOFFERED: Self = Self("omits_unoffered_call");
 }
 
 impl JournalWriter {

@@ -135,6 +135,7 @@ fn title_of_wrong_kind_of_export(finding: &Finding) -> Option<String> {
             Some("an incremental export has the lines of a full one".to_owned())
         }
         (_, Got::OtherFormat) => Some("an export ignores ExportFormat".to_owned()),
+        _ if finding.wanted == Wanted::Manifests => Some(words::cause(finding)),
         _ => None,
     }
 }

@@ -12,6 +12,7 @@ use super::poll::{Poll, is_item_operation};
 use super::scratch_model::{Keyed, on_the_model};
 use super::session::Session;
 use super::twins::try_write;
+use super::unoffered::past_unoffered;
 use crate::case::CallStep;
 use crate::equality::has;
 use crate::finding::{Finding, StepKind, Wanted};
@@ -46,6 +47,8 @@ pub struct Detours {
     reported: BTreeSet<(String, Option<String>)>,
     /// Why a write that the case lists was not sent.
     pub unsupported: Option<Reason>,
+    /// Why a call was [left out](super::unoffered) that later steps may rely on.
+    pub relied_on: Option<Reason>,
     /// Whether the service has refused to store an item of a random program, so that it may rightly reject an update of that.
     lacks_item: bool,
     /// Whether the service has rejected a consistent Scan or Query, and accepted it without that field.
@@ -55,8 +58,19 @@ pub struct Detours {
     stays_busy: bool,
 }
 
-/// Lets a case go on after a write that prepares a recovery has ended with `stop`, if it can.
+/// Lets a case go on after a step that prepares a recovery has ended with `stop`, if it can.
 pub async fn past_write(session: &mut Session<'_>, step: &Action, stop: Stop) -> Result<(), Stop> {
+    match past_write_of_items(session, step, stop).await {
+        Err(stop) => Box::pin(past_unoffered(session, step, stop)).await,
+        Ok(()) => Ok(()),
+    }
+}
+
+async fn past_write_of_items(
+    session: &mut Session<'_>,
+    step: &Action,
+    stop: Stop,
+) -> Result<(), Stop> {
     let Action::Call(call) = step else {
         return Err(stop);
     };

@@ -131,7 +131,8 @@ fn can_run_without(program: &Program, kind: &IndexKind) -> bool {
         matches!(step, Action::Items(it) if it.index.is_none()) || matches!(step, Action::Export(_))
     };
     let depends_on_index = |step: &&Action| {
-        let Some((_, input)) = step.request() else {
+        // No index is the reason why a backup cannot be deleted.
+        let Some((_, input)) = step.request().filter(|(it, _)| *it != "DeleteBackup") else {
             return false;
         };
         let checked = json!([step.expectation(), Vec::from_iter(step.bound())]).to_string();

@@ -2,14 +2,16 @@
 //!
 //! A case releases its slot while it only waits, so that waits overlap. Afterwards it must continue promptly, or the wait would
 //! be longer than the case specifies. So it goes ahead of all unstarted cases, and may borrow the slot of a case that is polling.
+//!
+//! A case that has to [run alone](Slot::run_alone) does so while all others wait, and they continue only after it.
 
 use std::pin::pin;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use crate::sync::lock;
 
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, watch};
 
 /// After this time, a poll or a clean-up is assumed to be waiting for the service, and lends its concurrency slot to another
 /// case.
@@ -28,6 +30,10 @@ struct Pool {
     permits: Arc<Semaphore>,
     /// The number of cases that hold, have lent or are queueing for a permit.
     active: watch::Sender<usize>,
+    /// Held by the case that runs alone. Any other passes it before it becomes active.
+    gate: Arc<tokio::sync::Mutex<()>>,
+    /// Held by the case that runs alone, or is the next to do so. The one after it then queues behind those at the `gate`.
+    turn_alone: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Slots {
@@ -36,6 +42,8 @@ impl Slots {
         let pool = Pool {
             permits: Arc::new(Semaphore::new(count)),
             active: watch::Sender::new(0),
+            gate: Arc::default(),
+            turn_alone: Arc::default(),
         };
         Self {
             count,
@@ -58,6 +66,7 @@ impl Slots {
         let slot = Slot {
             pool: Some(self.pool.clone()),
             state: Mutex::default(),
+            alone: OnceLock::new(),
         };
         slot.acquire().await;
         slot
@@ -69,6 +78,8 @@ impl Slots {
 pub struct Slot {
     pool: Option<Arc<Pool>>,
     state: Mutex<State>,
+    /// The locks of a case that runs alone. It keeps them during its own waits.
+    alone: OnceLock<[OwnedMutexGuard<()>; 2]>,
 }
 
 #[derive(Debug, Default)]
@@ -104,13 +115,43 @@ impl Slot {
         work.await
     }
 
+    /// The pool in which the case has to take turns with others.
+    fn shared_pool(&self) -> Option<&Pool> {
+        self.pool.as_deref().filter(|_| self.alone.get().is_none())
+    }
+
+    /// Waits until no other case is active, and keeps it so until this slot is dropped.
+    pub async fn run_alone(&self) {
+        let Some(pool) = self.shared_pool() else {
+            return;
+        };
+        self.release();
+        let turn = pool.turn_alone.clone().lock_owned().await;
+        let mut active = pool.active.subscribe();
+        // The sender lives as long as `pool`.
+        while active.wait_for(|count| *count == 0).await.is_ok() {
+            let gate = pool.gate.clone().lock_owned().await;
+            if *active.borrow() == 0 {
+                self.alone.get_or_init(|| [gate, turn]);
+                return;
+            }
+        }
+    }
+
     /// Waits until the case may continue.
     pub async fn acquire(&self) {
-        let Some(pool) = &self.pool else { return };
+        let Some(pool) = self.shared_pool() else {
+            return;
+        };
+        if lock(&self.state).is_active {
+            return;
+        }
+        let gate = pool.gate.lock().await;
         if std::mem::replace(&mut lock(&self.state).is_active, true) {
             return;
         }
         pool.active.send_modify(|active| *active += 1);
+        drop(gate);
         // The semaphore is never closed.
         let permit = pool.permits.clone().acquire_owned().await.ok();
         lock(&self.state).permit = permit;
@@ -120,5 +161,40 @@ impl Slot {
 impl Drop for Slot {
     fn drop(&mut self) {
         self.release();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::{Instant, sleep};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn cases_run_alone_while_the_others_wait_and_delay_those_by_one_case_at_most() {
+        let (slots, start) = (Slots::new(8), Instant::now());
+        let sleep_s = |seconds| sleep(Duration::from_secs(seconds));
+        let waiting = async {
+            let slot = slots.acquire_new().await;
+            sleep_s(3).await;
+            slot.release();
+            sleep_s(61).await;
+            slot.acquire().await;
+            let continued_s = start.elapsed().as_secs();
+            sleep_s(1).await;
+            continued_s
+        };
+        let alone = async || {
+            let slot = slots.acquire_new().await;
+            slot.run_alone().await;
+            let began_s = start.elapsed().as_secs();
+            slot.release();
+            sleep_s(40).await;
+            slot.acquire().await;
+            began_s
+        };
+        let (continued_s, first_s, second_s, third_s) =
+            tokio::join!(biased; waiting, alone(), alone(), alone());
+        assert_eq!([first_s, second_s, continued_s, third_s], [3, 43, 83, 84]);
     }
 }

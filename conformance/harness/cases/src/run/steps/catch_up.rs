@@ -87,12 +87,12 @@ impl Timed {
         Ok(())
     }
 
-    /// Waits a few seconds, and returns whether the recovery windows have followed at once.
-    pub async fn has_no_lag(&self, env: Env<'_>) -> Result<bool, Stop> {
+    /// Waits a few seconds, and returns whether the recovery windows have followed at once; `None` if the service reports none.
+    pub async fn has_no_lag(&self, env: Env<'_>) -> Result<Option<bool>, Stop> {
         let started_s = env.service_clock_s().await?;
         env.wait_without_slot(NO_LAG_WAIT_S).await?;
         let latest_s = self.latest_restorable_s(env).await;
-        Ok(latest_s.is_some_and(|it| it >= started_s + NO_LAG_WAIT_S / 2.0))
+        Ok(latest_s.map(|it| it >= started_s + NO_LAG_WAIT_S / 2.0))
     }
 
     /// The earliest of the latest restorable times that the service reports for the case's tables.

@@ -61,7 +61,7 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
         format: asked.as_ref().map(export_files::requested_format),
         ..ExportContent::default()
     };
-    let mut document = read_export(session, arn, &description, &mut content).await?;
+    let mut document = read_export(session, step, arn, &description, &mut content).await?;
     let is_readable = insight::of_files(&document).is_none();
     if content.has_other_format {
         let finding = export_files::other_format(asked.as_ref());

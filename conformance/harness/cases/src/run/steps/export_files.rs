@@ -7,10 +7,11 @@ use super::files::s3_error;
 use super::shared_prefix::{
     Destination, export_id, has_file_manifest, list_destination, unlisted_data_files,
 };
+use crate::case::ExportStep;
 use crate::journal::Stop;
 use crate::json::Json;
 use crate::judge::export_content::ExportContent;
-use crate::judge::export_files::Inconsistencies;
+use crate::judge::export_files::{DeadEnd, Inconsistencies};
 use crate::run::observe::session::Session;
 use crate::stored::recording::Added;
 
@@ -36,9 +37,55 @@ fn folder_of_manifests<'f>(
     }
 }
 
+/// The keys of the summary and of the file manifest, if the step asks to find them as a consumer does. Where that way ends, the
+/// export fails, and its files are still looked for in their usual places, so that wrong items are reported too.
+async fn follow_manifests(
+    session: &mut Session<'_>,
+    step: &ExportStep,
+    bucket: &str,
+    description: &Value,
+) -> Result<Option<[String; 2]>, Stop> {
+    if !step.by_manifests {
+        return Ok(None);
+    }
+    match named_manifests(session, bucket, description).await? {
+        Ok(keys) => Ok(Some(keys)),
+        Err(dead_end) => {
+            session.record_mismatch(session.findings(vec![dead_end.finding()]));
+            Ok(None)
+        }
+    }
+}
+
+async fn named_manifests(
+    session: &Session<'_>,
+    bucket: &str,
+    description: &Value,
+) -> Result<Result<[String; 2], DeadEnd>, Stop> {
+    let key_in = |fields: &Value, name: &str| {
+        let key = fields.text(name).filter(|it| !it.is_empty());
+        key.map(str::to_owned)
+    };
+    let Some(summary_key) = key_in(description, "ExportManifest") else {
+        return Ok(Err(DeadEnd::UnnamedSummary));
+    };
+    let Some(summary) = fetch(session, bucket, &summary_key).await? else {
+        return Ok(Err(DeadEnd::MissingSummary));
+    };
+    let summary: Value = serde_json::from_slice(&summary.bytes).unwrap_or_default();
+    let Some(files_key) = key_in(&summary, "manifestFilesS3Key") else {
+        return Ok(Err(DeadEnd::UnnamedFileManifest));
+    };
+    Ok(match fetch(session, bucket, &files_key).await? {
+        Some(_) => Ok([summary_key, files_key]),
+        None => Err(DeadEnd::MissingFileManifest),
+    })
+}
+
 /// Reads the manifests and data files, and returns the JSON document that the step's `expect` and `bind` refer to.
 pub(super) async fn read_export(
     session: &mut Session<'_>,
+    step: &ExportStep,
     arn: &str,
     description: &Value,
     content: &mut ExportContent,
@@ -51,10 +98,16 @@ pub(super) async fn read_export(
     let manifest_folder = folder_of_manifests(session, description, &folder, &listed);
     let bucket = &destination.bucket;
     let mut inconsistencies = Inconsistencies::default();
-    let mut manifests = [("manifest-summary", None), ("manifest-files", None)];
-    for (name, text) in &mut manifests {
-        let key = |ending| format!("{manifest_folder}{name}.{ending}");
-        if let Some(manifest) = fetch(session, bucket, &key("json")).await? {
+    let mut manifests = ["manifest-summary", "manifest-files"]
+        .map(|name| (name, format!("{manifest_folder}{name}.json"), None));
+    if let Some(named) = follow_manifests(session, step, bucket, description).await? {
+        for ((_, key, _), named) in manifests.iter_mut().zip(named) {
+            *key = named;
+        }
+    }
+    for (name, manifest_key, text) in &mut manifests {
+        let key = |ending| format!("{}.{ending}", manifest_key.trim_end_matches(".json"));
+        if let Some(manifest) = fetch(session, bucket, manifest_key).await? {
             let checksum = match fetch(session, bucket, &key("md5")).await? {
                 // The Developer Guide uses this name (EXPORT-FORMAT-003).
                 None => fetch(session, bucket, &key("checksum")).await?,
@@ -63,7 +116,7 @@ pub(super) async fn read_export(
             *text = Some(inconsistencies.manifest(name, &manifest.bytes, checksum));
         }
     }
-    let [(_, summary), (_, files)] = manifests;
+    let [(_, _, summary), (_, _, files)] = manifests;
     let entries = files
         .as_ref()
         .map(|it| Vec::from_iter(it.lines().map(parse_manifest_entry)));

@@ -113,23 +113,30 @@ fn check_preparation_succeeded(
     Err(session.fail(vec![Finding::at("", wanted, answer.into())]))
 }
 
-/// Creates a table of `tables`. If the service rejects it, a case that can do without indexes reports that and tries so.
+/// Creates a table of `tables`. If the service rejects it, a case that can do without indexes tries so, and reports a rejection that
+/// calls the request invalid.
 async fn prepare_table(session: &mut Session<'_>, definition: &Value) -> Result<(), Stop> {
-    let rejection = match create_table(session, definition).await {
-        Err(Stop::Fail(rejection)) if session.transcript().is_some() => rejection,
+    let stop = match create_table(session, definition).await {
+        Err(stop @ (Stop::Fail(_) | Stop::Unsupported(_))) if session.transcript().is_some() => {
+            stop
+        }
         outcome => return outcome,
     };
     for omitted in OmittedIndexes::to_try(session.env.program, definition) {
         let earlier = std::mem::replace(&mut session.resources.omitted_indexes, omitted);
         match create_table(session, definition).await {
-            Err(Stop::Fail(_)) => session.resources.omitted_indexes = earlier,
+            Err(Stop::Fail(_) | Stop::Unsupported(_)) => {
+                session.resources.omitted_indexes = earlier
+            }
             outcome => {
-                session.record_mismatch(rejection);
+                if let Stop::Fail(rejection) = stop {
+                    session.record_mismatch(rejection);
+                }
                 return outcome;
             }
         }
     }
-    Err(Stop::Fail(rejection))
+    Err(stop)
 }
 
 /// Waits until backups can be taken. The rest of the run skips this wait after one time-out, or if the target does not
