@@ -1,13 +1,14 @@
 //! Generates ("draws") the random programs that `explore` runs. The entry point is [`ProgramPlan::script`].
 //!
 //! A program uses only a few similar table names, keys and prefixes (its [`World`]), so that its operations often collide. The [`ProgramPlan`]
-//! selects one of four kinds of program:
+//! selects one of five kinds of program:
 //!
 //! | kind | module | how its operations are chosen |
 //! | --- | --- | --- |
 //! | usual | `deck` | They are dealt from a shuffled deck, so that a short run has each. |
 //! | burst | `bursts` | It has much data, or every form of one thing. |
 //! | aimed | `aim` | It works through the [goals](crate::Goal) that its run has not tried yet, such as a kill during an export. |
+//! | ordinary | `ordinary` | It has everyday data, and takes events through each path. `check` draws such programs by an [`OrdinaryPlan`]. |
 //! | on a real clock | `real_clock` | They are dealt or come from a burst, around the one long wait that there is time for. |
 //!
 //! The other modules each add methods to [`Draw`] for one kind of operation, or for its keys and values. Those methods need not check

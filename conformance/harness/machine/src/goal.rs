@@ -252,6 +252,11 @@ impl Goal {
         matches!(self, Self::Field(own, _) if *own == operation)
     }
 
+    /// Whether it is a pair of faults: a response is lost, the service restarts, and the client then sends the same token again.
+    pub(crate) fn is_retry_after_restart(&self) -> bool {
+        matches!(*self, Self::Kept(_, operation, path) if fields::KEPT_TOKENS.contains(&(operation, path)))
+    }
+
     /// Whether the program must not wait after this goal. After a disconnect, the original TransactWriteItems request may still arrive. A
     /// wait could outlast its idempotency token, and the service would then apply it twice.
     pub(crate) fn must_be_last(&self) -> bool {

@@ -3,6 +3,7 @@
 mod expectations;
 mod fields;
 mod goals;
+mod ordinary;
 mod programs;
 mod real_clock;
 mod refusals;

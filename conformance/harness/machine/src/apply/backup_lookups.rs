@@ -75,12 +75,16 @@ impl Machine {
             included: arns_of(state.existing_backups()),
             excluded: arns_of(state.expired_backups()),
         };
-        let own_type = wanted.is_system().then_some("SYSTEM");
         // `number_count` counts the unique names generated so far. It serves here to vary the request without a random draw.
-        let lists_all_types = self.number_count.is_multiple_of(3);
+        let backup_type = match (wanted.is_system(), self.number_count % 3) {
+            (true, _) => Some("SYSTEM"),
+            (false, 0) => Some("ALL"),
+            (false, 1) => Some("USER"),
+            (false, _) => None,
+        };
         let input = json!({
             "TableName": by_name.then(|| full_name(state.table_of(wanted.snapshot).name)),
-            "BackupType": if lists_all_types { Some("ALL") } else { own_type },
+            "BackupType": backup_type,
             "Limit": has_limit.then(|| arns.included.len() / PAGE_COUNT + 1),
         });
         self.list(&BACKUPS, input, &arns);

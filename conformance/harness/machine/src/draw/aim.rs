@@ -110,8 +110,9 @@ impl Draw {
         // The goals that have been neither reached nor given up.
         let mut open: BTreeSet<Goal> = goals.iter().cloned().collect();
         let mut goals = self.rng.shuffled(goals);
-        // The sort is stable, and `false` comes first.
-        goals.sort_by_key(is_postponed);
+        // The sort is stable, and `false` comes first. A short run has only one program for each kind of restart, and that has to
+        // get to the retries.
+        goals.sort_by_key(|goal| (is_postponed(goal), !goal.is_retry_after_restart()));
 
         let mut count = 0;
         for goal in goals {

@@ -55,8 +55,9 @@ const BYTES: [&str; 7] = [
 
 /// The length of a long list, map or set. Above ten, positions sort differently as strings than as numbers.
 const LONG_COUNT: u64 = 12;
+const WIDE_COUNT: u64 = 70;
 /// How many maps and lists lie around the innermost value of a document.
-const DOCUMENT_DEPTH: usize = 6;
+const DOCUMENT_DEPTH: usize = 10;
 
 pub(super) fn key_texts(kind: Scalar) -> &'static [&'static str] {
     match kind {
@@ -75,31 +76,43 @@ pub(super) fn texts(kind: Scalar) -> &'static [&'static str] {
     }
 }
 
-/// The attributes of a few items, which together have every name, every value, and every type in every place.
-pub(super) fn every_value() -> Vec<Map<String, Value>> {
-    let mut of_each_type = vec![
+/// One short value of each type, and the empty ones.
+fn one_of_each_type() -> Vec<Value> {
+    let mut values = vec![
         json!({ "NULL": true }),
         json!({ "BOOL": false }),
-        json!({ "BOOL": true }),
         json!({ "S": "" }),
         json!({ "L": [] }),
         json!({ "M": {} }),
     ];
+    for (kind, first, second) in [
+        (Scalar::S, "Zoë \"東京\"\n🎉", "a"),
+        (Scalar::N, "-12345678901234567890.5", "0"),
+        (Scalar::B, "/wAQ", "AA=="),
+    ] {
+        values.push(kind.value(first));
+        values.push(json!({ kind.set_name(): [first, second] }));
+    }
+    values
+}
+
+/// The attributes of an item that has every type.
+pub(super) fn every_type() -> Map<String, Value> {
+    let mut values = one_of_each_type();
+    values.push(json!({ "M": { "parts": { "L": [{ "B": "/w==" }, { "NS": ["1.5"] }] } } }));
+    named(&values)
+}
+
+/// The attributes of a few items, which together have every name, every value, and every type in every place.
+pub(super) fn every_value() -> Vec<Map<String, Value>> {
     let mut items = Vec::new();
     for kind in [Scalar::S, Scalar::N, Scalar::B] {
         let values: Vec<Value> = texts(kind).iter().map(|text| kind.value(text)).collect();
-        let set = json!({ kind.set_name(): texts(kind) });
-        let few: Vec<&&str> = texts(kind).iter().rev().take(2).collect();
-        of_each_type.push(json!({ kind.set_name(): few }));
-        of_each_type.extend(values.first().cloned());
-        of_each_type.extend(values.last().cloned());
         let mut item = named(&values);
-        item.insert("a".to_owned(), set);
+        item.insert("a".to_owned(), json!({ kind.set_name(): texts(kind) }));
         items.push(item);
     }
-    items.push(named(&of_each_type));
-
-    let mut document = json!({ "L": of_each_type });
+    let mut document = json!({ "L": one_of_each_type() });
     for _ in 0..DOCUMENT_DEPTH / 2 {
         document = json!({ "L": [{ "M": { "children": document } }] });
     }
@@ -107,10 +120,14 @@ pub(super) fn every_value() -> Vec<Map<String, Value>> {
         .map(|it| Scalar::N.plain(7 * it % 10))
         .collect();
     items.push(named(&[
-        json!({ "M": named(&of_each_type) }),
+        json!({ "M": every_type() }),
         document,
         json!({ "L": with_repetitions }),
+        json!({ "BOOL": true }),
     ]));
+    // An item with many attributes.
+    let columns = (0..WIDE_COUNT).map(|it| (format!("column{it}"), Scalar::N.plain(it)));
+    items.push(columns.collect());
     items
 }
 

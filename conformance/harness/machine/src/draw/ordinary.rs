@@ -103,9 +103,12 @@ pub struct OrdinaryPlan {
 
 impl OrdinaryPlan {
     /// How many programs a run has, numbered from 0. Together they reach every pair.
-    pub const COUNT: u64 = {
+    pub const COUNT: u64 = Self::WITH_EVENTS_COUNT + SCENES.len() as u64;
+
+    /// How many of them have events. They come first.
+    pub(super) const WITH_EVENTS_COUNT: u64 = {
         let [first, second, third] = &SHIFTS;
-        first.program_count + second.program_count + third.program_count + SCENES.len() as u64
+        first.program_count + second.program_count + third.program_count
     };
 
     /// The features that such programs can use, each after those that it needs. On a real clock, they also gain from
@@ -129,10 +132,6 @@ impl OrdinaryPlan {
 
     /// Draws the program. It depends on nothing but the plan. It has no steps if the plan leaves it nothing to do.
     pub fn script(&self) -> Script {
-        self.script_for(Purpose::Ordinary)
-    }
-
-    pub(super) fn script_for(&self, purpose: Purpose) -> Script {
         let (shift, position) = self.place();
         let mut state = MachineState::new(self.features.iter().copied());
         state.wait_s_left = self.wait_s_max;
@@ -149,7 +148,7 @@ impl OrdinaryPlan {
         let mut rng = SeededRng::new(self.seed, self.number);
         let time_of_day_s = u32::try_from(rng.below(DAY_S.into())).ok();
         let world = World::everyday(&mut rng, self.seed % ROTATION_COUNT + self.number);
-        let mut draw = Draw::in_world(rng, world, Machine::new(purpose, state));
+        let mut draw = Draw::in_world(rng, world, Machine::new(Purpose::Ordinary, state));
         match shift {
             None => SCENES.get(position as usize).known("a scene")(&mut draw),
             Some(shift) if self.wait_s_max.is_some() => {

@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 
 use lookback_traffic::rng::SeededRng;
 
-use super::Draw;
 use super::aim::Aim;
 use super::bursts::Burst;
 use super::deck::CHECK_INTERVAL;
+use super::{Draw, OrdinaryPlan};
 use crate::feature::FEATURES;
 use crate::goal::{Goal, GoalGroup};
 use crate::operation::Operation;
@@ -77,6 +77,10 @@ impl ProgramPlan {
 
     /// Draws the program. It depends on nothing but the plan.
     pub fn script(&self) -> Script {
+        let ordinary = self.ordinary_plan().map(|plan| plan.script());
+        if let Some(script) = ordinary.filter(|it| !it.program.steps.is_empty()) {
+            return script;
+        }
         let mut draw = Draw::new(self);
         if let Some(aim) = &self.aim {
             draw.aim_at_goals(aim, self.length);
@@ -92,6 +96,27 @@ impl ProgramPlan {
             }
         }
         draw.machine.into_script()
+    }
+
+    /// One program in eight is an ordinary one, unless it has another job. Those take each event through each path, over weeks.
+    fn ordinary_plan(&self) -> Option<OrdinaryPlan> {
+        let is_usual = self.burst.is_none() && self.aim.is_none() && !self.has_small_data;
+        if !is_usual || self.wait_s_max.is_some() || self.number % 8 != 7 {
+            return None;
+        }
+        let mut features = self.features.clone();
+        if features.contains(&Feature::DeletionProtection) {
+            features.extend(Feature::OF_SETTINGS);
+        }
+        let turn = self.number / 8;
+        Some(OrdinaryPlan {
+            seed: self
+                .seed
+                .wrapping_add(turn / OrdinaryPlan::WITH_EVENTS_COUNT),
+            number: turn % OrdinaryPlan::WITH_EVENTS_COUNT,
+            features,
+            wait_s_max: None,
+        })
     }
 
     fn draw_main_part(&self, draw: &mut Draw) {

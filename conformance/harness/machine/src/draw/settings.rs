@@ -346,7 +346,8 @@ impl Draw {
     /// One field of UpdateTable for each of the changes that [`Self::change_of_class_encryption_or_maxima`] chooses from.
     pub fn changes_of_fields(&mut self, name: Name) -> Option<Vec<Value>> {
         let table = self.machine.state.table(name)?;
-        if !table.comes_from_create_table() {
+        // An ordinary program accepts a rejection, such as that of a class which the table has already.
+        if !table.comes_from_create_table() && !self.machine.is_ordinary() {
             return None;
         }
         let class = if table.requested.is("TableClass", INFREQUENT_ACCESS) {

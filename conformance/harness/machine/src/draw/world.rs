@@ -129,7 +129,7 @@ impl World {
             other_expiry_name: EXPIRES,
             rotation,
             folders: Vec::new(),
-            index_percent: rng.one_of(&[0, 25, INDEX_PERCENT]),
+            index_percent: rng.one_of(&[15, INDEX_PERCENT]),
             has_small_data: true,
             has_hard_values: false,
             has_everyday_values: true,

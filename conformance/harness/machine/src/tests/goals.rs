@@ -64,6 +64,21 @@ fn a_program_takes_the_only_open_goal() {
 }
 
 #[test]
+fn the_first_full_program_of_each_restart_sends_every_kind_of_token_again() {
+    for seed in 0..2 {
+        let plans = (0..).map(|turn| ProgramPlan::of_turn(seed, turn, SMALL_DATA, &FAULTS));
+        let mut reached = BTreeSet::new();
+        for plan in plans.skip_while(ProgramPlan::is_first).take(2) {
+            reached.extend(plan.script().goals().map(|(goal, _)| goal));
+        }
+        let mut retries = all_goals();
+        retries.retain(Goal::is_retry_after_restart);
+        assert_eq!(retries.len(), 6);
+        assert!(reached.is_superset(&retries), "seed {seed}");
+    }
+}
+
+#[test]
 fn a_goal_whose_result_is_never_read_stays_open() {
     let whole = ProgramPlan::of_turn(SEED, 0, SMALL_DATA, &[Fault::LostResponse]).script();
     let (goal, steps) = whole

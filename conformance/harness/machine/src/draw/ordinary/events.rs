@@ -12,7 +12,7 @@ use crate::draw::{Draw, Generator, everyday};
 use crate::operation::Operation::{
     self, Await, Configure, CreateBackup, DeleteBackup, LookForBackup, Namesake, StrayExport, Wait,
 };
-use crate::operation::{ExportScope, Lookup, Name, Number, RestoreSource, Setting};
+use crate::operation::{ExportScope, Lookup, Name, Number, Overrides, RestoreSource, Setting};
 use crate::random::Random;
 use crate::state::expiry::{EXPIRES, Spelling};
 use crate::time::{BAND_S, DAY_S, INSTANT_S};
@@ -21,9 +21,6 @@ use crate::{Feature, Item};
 
 /// A time to live that no program reaches.
 const DISTANT_EXPIRY_S: i64 = 3_000 * DAY_S;
-
-/// The feature that shows that a service has UpdateTable at all. It may still reject a change of another field.
-const UPDATES_TABLES: Feature = Feature::CapacityChanges;
 
 #[derive(Clone, Copy)]
 pub(super) struct Event {
@@ -42,16 +39,16 @@ const fn with(feature: Feature, draw: Generator) -> Event {
 }
 
 #[rustfmt::skip]
-pub(super) const EVENTS: [Event; 40] = [
+pub(super) const EVENTS: [Event; 41] = [
     // Settings of the table.
     with(Feature::Streams, Draw::toggle_stream),
     with(Feature::IndexChanges, Draw::add_global_index),
     with(Feature::IndexChanges, Draw::remove_global_index),
     with(Feature::CapacityChanges, Draw::change_billing_mode),
     with(Feature::CapacityChanges, Draw::raise_capacity),
-    with(UPDATES_TABLES, |draw, table| draw.change_table_field(table, "TableClass")),
-    with(UPDATES_TABLES, |draw, table| draw.change_table_field(table, "SSESpecification")),
-    with(UPDATES_TABLES, |draw, table| draw.change_table_field(table, "OnDemandThroughput")),
+    with(Feature::InitialSettings, |draw, table| draw.change_table_field(table, "TableClass")),
+    with(Feature::InitialSettings, |draw, table| draw.change_table_field(table, "SSESpecification")),
+    with(Feature::InitialSettings, |draw, table| draw.change_table_field(table, "OnDemandThroughput")),
     with(Feature::Tags, |draw, table| draw.apply_all(vec![Configure(table, Setting::ToggleTag); 2])),
     with(Feature::ProtectedTables, Draw::protect_and_try_to_delete),
     with(Feature::TimeToLive, Draw::set_distant_time_to_live),
@@ -79,6 +76,7 @@ pub(super) const EVENTS: [Event; 40] = [
     always(|draw, _| draw.look_for_backups()),
     with(Feature::Overrides, Draw::restore_with_overrides),
     with(Feature::Exports, |draw, table| draw.apply(StrayExport(table))),
+    with(Feature::Exports, Draw::export_daily_with_one_token),
     // Other tables.
     with(Feature::Backups, |draw, table| draw.use_and_delete_copy(table, Copied::Backup)),
     with(Feature::PointInTime, |draw, table| draw.use_and_delete_copy(table, Copied::Instant)),
@@ -178,15 +176,27 @@ impl Draw {
         }
     }
 
+    /// The table, or its neighbour if the indexes and the capacity of the table are not known well enough to change them.
+    fn reshapable(&self, table: Name) -> Name {
+        let is_known = self
+            .state()
+            .table(table)
+            .is_some_and(|it| it.shape.is_complete);
+        self.neighbour_of(table)
+            .filter(|_| !is_known)
+            .unwrap_or(table)
+    }
+
     fn add_global_index(&mut self, table: Name) {
-        self.toggle_global_index(table, false);
+        self.toggle_global_index(self.reshapable(table), false);
     }
 
     fn remove_global_index(&mut self, table: Name) {
-        self.toggle_global_index(table, true);
+        self.toggle_global_index(self.reshapable(table), true);
     }
 
     fn change_billing_mode(&mut self, table: Name) {
+        let table = self.reshapable(table);
         if let Some(mut definition) = self.state().table(table).map(|it| it.definition().clone()) {
             self.switch_billing_mode(&mut definition);
             self.configure(table, Setting::Capacity(definition));
@@ -200,6 +210,7 @@ impl Draw {
     }
 
     fn raise_capacity(&mut self, table: Name) {
+        let table = self.reshapable(table);
         if !self.is_provisioned(table) {
             self.change_billing_mode(table);
         }
@@ -212,6 +223,10 @@ impl Draw {
     }
 
     fn change_table_field(&mut self, table: Name, field: &str) {
+        // That feature shows that the service has UpdateTable at all. It may still reject this field.
+        if !self.has(Feature::CapacityChanges) {
+            return;
+        }
         let mut changes = self.changes_of_fields(table).into_iter().flatten();
         if let Some(change) = changes.find(|change| change.has(field)) {
             self.configure(table, Setting::Field(change));
@@ -411,6 +426,18 @@ impl Draw {
         }
     }
 
+    /// A scheduled job sends the same request every day. By then its token has expired, so each is a new export.
+    fn export_daily_with_one_token(&mut self, table: Name) {
+        if self.try_apply(Wait(BAND_S))
+            && let Some(export) = self.export_with_token(table)
+            && let Some(token) = self.start_export(export)
+        {
+            self.apply(Wait(BAND_S));
+            self.write_each_basic_change(table);
+            self.apply_all([Wait(DAY_S), Operation::Repeat(token), Wait(BAND_S)]);
+        }
+    }
+
     fn restore_with_overrides(&mut self, table: Name) {
         let Some(capture) = self.capture(table) else {
             return;
@@ -420,8 +447,10 @@ impl Draw {
             sources.extend(capture.source(Copied::Instant));
         }
         for source in sources {
-            let mut overrides = self.machine.state.any_overrides(&mut self.rng);
-            overrides.global.get_or_insert_default();
+            let overrides = Overrides {
+                global: Some(self.rng.sample(GLOBAL_INDEXES.to_vec(), 1)),
+                ..Overrides::default()
+            };
             let name = None;
             self.apply_all([
                 Operation::Restore {

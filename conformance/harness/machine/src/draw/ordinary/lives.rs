@@ -237,7 +237,7 @@ impl Draw {
         self.fill_and_turn_recovery_on(table, ITEM_COUNT - 2);
     }
 
-    fn restore_as(&mut self, name: Name, source: RestoreSource) -> bool {
+    pub(super) fn restore_as(&mut self, name: Name, source: RestoreSource) -> bool {
         let is_started = self.try_apply(Operation::Restore {
             source,
             name: Some(name),

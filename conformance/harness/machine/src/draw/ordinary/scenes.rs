@@ -12,18 +12,20 @@ use crate::draw::keys::KeyPool;
 use crate::draw::large::{large_ascii, large_text};
 use crate::object::ImportFormat;
 use crate::operation::Operation::{self, Await, DeleteTable, SeeExpiry, Wait};
-use crate::operation::{Export, ExportScope, Name, Setting};
+use crate::operation::{Export, ExportScope, Name, RestoreSource, Setting};
 use crate::random::Random;
 use crate::sample::KEYS;
 use crate::time::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S};
 use crate::write::{ItemAction, LARGE};
 use crate::{Feature, Item, Known};
 
-pub(super) const SCENES: [fn(&mut Draw); 6] = [
+pub(super) const SCENES: [fn(&mut Draw); 8] = [
     Draw::every_kind_of_write_alone,
     Draw::more_than_a_page,
     Draw::more_than_a_thousand_items,
     Draw::long_history,
+    Draw::heavy_history,
+    Draw::many_backups,
     Draw::many_brief_lives,
     Draw::items_that_expire,
 ];
@@ -37,7 +39,15 @@ const VERSION_COUNT: usize = 270;
 const VERSIONED_ITEM_COUNT: u64 = 8;
 /// An odd interval is unlikely to coincide with that of a store's own snapshots.
 const CAPTURED_VERSION_INTERVAL: usize = 67;
-const BRIEF_LIFE_COUNT: usize = 13;
+/// A heavy history has so many versions of an item of this size, which make over 10 MB.
+const HEAVY_VERSION_COUNT: usize = 29;
+const HEAVY_TEXT_BYTES: usize = 370_000;
+/// One in so many of many items has attributes that the others lack.
+const ODD_ITEM_INTERVAL: usize = 53;
+const BACKUP_COUNT: usize = 104;
+/// One in so many of those backups follows a write.
+const CHANGED_BACKUP_INTERVAL: usize = 13;
+const BRIEF_LIFE_COUNT: usize = 22;
 
 impl Draw {
     /// Creates a table that is billed on demand, so that much data is not throttled. It has a sort key, and perhaps a small index.
@@ -135,8 +145,12 @@ impl Draw {
     fn more_than_a_thousand_items(&mut self) {
         let table = self.create_plain_table();
         let mut items = self.numbered_items(&KEYS, MANY_ITEM_COUNT, MANY_PER_PARTITION);
-        for item in &mut items {
+        for (position, item) in items.iter_mut().enumerate() {
             item.remove(self.world.group_key.name);
+            if position % ODD_ITEM_INTERVAL == ODD_ITEM_INTERVAL - 1 {
+                *item = self.any_item(item);
+                item.insert(format!("only{position}"), self.any_value());
+            }
         }
         self.turn_recovery_on(table);
         let before = self.capture(table).known("a capture");
@@ -144,7 +158,8 @@ impl Draw {
         let after = self.capture(table).known("a capture");
         // In a store that keeps tombstones, a whole page then has no item.
         let deleted = items.iter().skip(ITEM_COUNT).take(ITEM_COUNT * ITEM_COUNT);
-        let deletions: Vec<ItemAction> = deleted.cloned().map(ItemAction::Delete).collect();
+        let keys = deleted.filter_map(|item| Definition::of(&KEYS).key(item));
+        let deletions: Vec<ItemAction> = keys.map(ItemAction::Delete).collect();
         self.send_batches(table, &deletions);
         self.recover_capture(before);
         self.recover_capture(after);
@@ -191,6 +206,54 @@ impl Draw {
         self.delete_and_restore(table, captures.pop());
     }
 
+    /// A store may limit the bytes of a history. The large item exists only between the captures, so no recovery has to move it.
+    fn heavy_history(&mut self) {
+        if !self.needs_recovery() {
+            return;
+        }
+        let table = self.create_plain_table();
+        self.fill_and_turn_recovery_on(table, ITEM_COUNT);
+        let before = self.capture(table).known("a capture");
+        self.write_each_basic_change(table);
+        let key = self.new_key(table).known("a table");
+        for version in 0..HEAVY_VERSION_COUNT {
+            let text = format!("{version}{}", large_ascii(HEAVY_TEXT_BYTES));
+            let item = with_attributes(&key, [(LARGE, Scalar::S.value(&text))]);
+            self.apply(Operation::single_write(table, ItemAction::Put(item)));
+        }
+        self.apply(Operation::single_write(table, ItemAction::Delete(key)));
+        self.write_each_basic_change(table);
+        self.capture_and_recover(table);
+        self.recover_capture(before);
+        self.delete_and_restore(table, Some(before));
+    }
+
+    /// A backup every few hours. Most find the table as the one before did.
+    fn many_backups(&mut self) {
+        if !self.has(Feature::Backups) {
+            return;
+        }
+        let table = self.create_plain_table();
+        self.stock(table, ITEM_COUNT);
+        let interval_s = self.rng.one_of(&[HOUR_S, 6 * HOUR_S, DAY_S]);
+        for number in 0..BACKUP_COUNT {
+            if number % CHANGED_BACKUP_INTERVAL == 0 {
+                self.apply(Wait(BAND_S));
+                self.write_each_basic_change(table);
+            }
+            self.apply(Wait(interval_s));
+            self.take_backup_at_once(table);
+        }
+        let backups = self.backups_of(table);
+        let ends = || backups.first().into_iter().chain(backups.last()).copied();
+        self.restore_backups(ends());
+        self.look_for_backups();
+        self.apply(DeleteTable(table));
+        self.restore_backups(ends());
+        self.restore_some_backups(3);
+        self.look_for_backups();
+    }
+
     /// Many tables that come and go, some of them empty, and most under one name.
     fn many_brief_lives(&mut self) {
         let names = self.world.names.clone();
@@ -202,7 +265,7 @@ impl Draw {
             self.apply(Wait(seconds));
         }
         self.look_for_backups();
-        self.restore_backups(self.state().existing_backups());
+        self.restore_backups(self.state().system_backups());
         self.follow_system_backups();
         self.restore_some_backups(3);
     }
@@ -230,5 +293,13 @@ impl Draw {
         self.delete_and_restore(table, last);
         self.apply_all([Await, Wait(20 * DAY_S)]);
         self.restore_backups(self.state().existing_backups());
+        // A copy has no time to live, so there those items stay.
+        if let Some(number) = self.state().existing_backups().pop()
+            && self.restore_as(table, RestoreSource::Backup(number))
+        {
+            self.turn_recovery_on(table);
+            self.capture_and_recover(table);
+            self.delete_and_restore(table, None);
+        }
     }
 }

@@ -31,7 +31,7 @@ impl Draw {
             self.apply(Operation::Stamp { table, key });
         }
         self.rewrite_hot_item(table);
-        self.write_any_kind(table);
+        self.write_each_basic_change(table);
     }
 
     pub(super) fn turn_recovery_off_and_on(&mut self, table: Name) {

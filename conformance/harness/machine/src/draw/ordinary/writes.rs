@@ -5,8 +5,8 @@
 
 use crate::attribute::{Scalar, numbered_key, with_attributes};
 use crate::canonical::key_id;
-use crate::draw::Draw;
 use crate::draw::large::large_text;
+use crate::draw::{Draw, everyday};
 use crate::operation::{Name, Operation, Writers};
 use crate::random::Random;
 use crate::write::{AttributeEdit, ItemAction, ItemChange, ItemWrite, Route, WriteCondition};
@@ -24,7 +24,7 @@ const SETTLED_KEY_COUNT: usize = 2;
 /// The number of the first key that is not from a pool.
 const FIRST_NEW_KEY: u64 = 2_000;
 /// The sizes of long texts, just above those from which a store may keep a value apart.
-const LONG_TEXT_BYTES: [usize; 3] = [1_100, 4_300, 8_500];
+const LONG_TEXT_BYTES: [usize; 4] = [1_100, 4_300, 8_500, 17_000];
 
 /// What a write does to an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -199,17 +199,45 @@ impl Draw {
         Operation::Overlap { operation, writers }
     }
 
-    /// Puts items under up to `count` free keys of the table's pool, the first ones first.
+    /// Puts items under up to `count` free keys of the table's pool, the first ones first. The very first has every type, so that each
+    /// type meets whatever happens to any table. The second often has a long text.
     pub(super) fn stock(&mut self, table: Name, count: usize) {
+        let Some(schema) = self.schema_of(table) else {
+            return;
+        };
         let mut puts = Vec::new();
         for key in self.free_pool_keys(table).into_iter().take(count) {
             let mut item = self.any_item(&key);
-            if puts.len() % 3 == SETTLED_KEY_COUNT {
-                self.add_collections(&mut item);
+            match self
+                .world
+                .keys(&schema)
+                .iter()
+                .position(|other| *other == key)
+            {
+                Some(0) => item.extend(everyday::every_type()),
+                Some(1) if self.rng.chance(35) => item.extend(self.long_text()),
+                Some(position) if position % 3 == SETTLED_KEY_COUNT => {
+                    self.add_collections(&mut item)
+                }
+                _ => {}
             }
             puts.push(ItemAction::Put(item));
         }
         self.send_batches(table, &puts);
+    }
+
+    /// An attribute with a text of some kilobytes.
+    fn long_text(&mut self) -> Item {
+        let text = large_text(
+            self.machine.next_number(),
+            self.rng.one_of(&LONG_TEXT_BYTES),
+        );
+        with_attributes(&Item::new(), [("body", Scalar::S.value(&text))])
+    }
+
+    /// Creates, changes and deletes an item each.
+    pub(super) fn write_each_basic_change(&mut self, table: Name) {
+        self.write_kind(table, WriteKind(Single, Plain, &[Insert, Set, Delete]));
     }
 
     /// A key that no table has had. `None` if the table does not exist.
@@ -314,13 +342,7 @@ impl Draw {
                 ItemAction::Put(with_attributes(&item, [("n", self.small_number())]))
             }
             Revert => ItemAction::Put(Item::clone(earlier_items.last()?)),
-            Enlarge => {
-                let text = large_text(
-                    self.machine.next_number(),
-                    self.rng.one_of(&LONG_TEXT_BYTES),
-                );
-                ItemAction::Put(with_attributes(key, [("body", Scalar::S.value(&text))]))
-            }
+            Enlarge => ItemAction::Put(key.clone().into_iter().chain(self.long_text()).collect()),
             Set if self.rng.chance(30) => {
                 let index_key = self.rng.one_of(&self.world.index_keys());
                 update(
