@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use indicatif::ProgressDrawTarget;
+use lookback_cases::program::GENERATED;
 use lookback_cases::run::{CaseResult, Options, Shared, Verdict};
 use lookback_command::Bar;
 use lookback_engine::RerunPolicy;
@@ -87,7 +88,8 @@ impl Progress {
             .advance(1, format!("{} fail, last {}", self.failed, run.id));
         // A result that needs no rerun, such as an expected verdict, needs no hint either.
         let deserves_hint = |it: &RerunPolicy| it.expectations.is_none() || it.questions(run);
-        if !self.reruns.as_ref().is_some_and(deserves_hint) {
+        // Generated programs find out by themselves what they have to do without.
+        if !self.reruns.as_ref().is_some_and(deserves_hint) || run.id.starts_with(GENERATED) {
             return;
         }
         // The hint is printed early, because on a real clock each case may wait a minute for the missing capability.

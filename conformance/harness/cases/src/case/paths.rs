@@ -16,7 +16,8 @@ use crate::program::{Action, Program, flattened};
 
 /// Whether a request refers to a variable whose value was taken from a listing of SYSTEM backups.
 fn uses_listed_system_backup(program: &Program, input: &Value) -> bool {
-    program.calls().any(|list| {
+    let mut listings = program.calls().filter(|it| it.call == "ListBackups");
+    listings.any(|list| {
         list.input.is("BackupType", "SYSTEM") && list.bind.keys().any(|name| mentions(input, name))
     })
 }
@@ -63,7 +64,7 @@ impl RecoveryPath {
                 Some(Self::Incremental)
             }
             "ExportTableToPointInTime" | "DescribeExport" => Some(Self::Export),
-            "ImportTable" => Some(Self::Import),
+            "ImportTable" | "DescribeImport" => Some(Self::Import),
             _ => None,
         }
     }

@@ -102,6 +102,7 @@ impl Reproduction {
         all.extend(amount);
         all.extend(self.unusual_value());
         all.extend(self.needed_option());
+        all.extend(self.needs("ION").then(|| "as Ion".to_owned()));
         all.extend(
             self.names_table_by_arn()
                 .then(|| "with an ARN as TableName".to_owned()),

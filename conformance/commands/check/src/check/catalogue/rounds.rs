@@ -40,6 +40,7 @@ impl Round {
         match (program.has_generated_data(), program.has_bulk_data()) {
             _ if case.kind().is_fixed() && !is_further => Self::Fixed,
             (_, true) => Self::BulkData,
+            _ if case.is_long_history() => Self::GeneratedData,
             (true, false) => Self::GeneratedData,
             (false, false) => Self::ListedItems,
         }

@@ -117,10 +117,9 @@ impl CheckCommand<'_> {
         report: &mut Report,
     ) -> Result<(), CommandError> {
         if results.completion.is_complete() {
-            let (shrunk, completion) = self.shrink_breaches(setup, report).await?;
-            report.promises = promises::whole_rows(self.corpus, report, &shrunk);
-            if let Some(troubled) = completion.filter(|it| it.problem().is_some()) {
-                results.completion = troubled;
+            let completion = self.shrink_breaches(setup, report).await?;
+            if completion.problem().is_some() {
+                results.completion = completion;
             }
         }
         promises::add_throttles(&mut report.promises, &results.options.throttles());

@@ -11,6 +11,7 @@ use lookback_client::{RateLimitedTarget, Target};
 use lookback_command::{CommandError, INTERRUPTED, Signals};
 use lookback_engine::pool::{Pool, TargetFactory};
 use lookback_engine::{Engine, RerunPolicy};
+use lookback_in_process::model::Model;
 use lookback_launch::no_tables::TableWatch;
 use lookback_service::owned::{Completion, supervise};
 use lookback_service::setup::TargetSetup;
@@ -188,17 +189,9 @@ impl Run<'_> {
             steering.progress.borrow_mut().record_finished_case(result);
             on_result(result);
         };
-        let of_cases = self.side_by_side(self.cases, &pool, &steering.reruns, &on_result);
-        // Shrinking explains the failure of a generated program better than a second run does.
-        let reruns = RerunPolicy {
-            expectations: None,
-            ..steering.reruns.clone()
-        };
-        let run_generated = async |cases: &[&Case]| {
-            steering.progress.borrow().add_cases(cases.len());
-            generated::register(cases, self.options);
-            Box::pin(self.side_by_side(cases, &pool, &reruns, &on_result)).await
-        };
+        let of_cases = self.run_listed(&pool, &on_result);
+        let run_generated =
+            async |cases: &[&Case]| Box::pin(self.run_generated(cases, &pool, &on_result)).await;
         let results = match &steering.generation {
             Some(generation) => Box::pin(generation.results(of_cases, run_generated)).await,
             None => of_cases.await,
@@ -207,14 +200,13 @@ impl Run<'_> {
         results
     }
 
-    async fn side_by_side(
+    async fn run_listed(
         &self,
-        cases: &[&Case],
         pool: &Arc<Pool>,
-        reruns: &RerunPolicy,
         on_result: impl Fn(&CaseResult),
     ) -> Result<Vec<CaseResult>, TargetLost> {
-        let (setup, options) = (self.setup, self.options);
+        let (setup, cases, options) = (self.setup, self.cases, self.options);
+        let reruns = &self.steering.reruns;
         if setup.embedded_server.is_some() && cases.len() > 1 {
             let model = self.args.model_settings();
             return judge_on_two_servers(setup.target(), model, cases, options, reruns, on_result)
@@ -226,5 +218,40 @@ impl Run<'_> {
         }
         let catalogue = Catalogue::new(cases, &self.steering.sparing, pool);
         engine.results(&catalogue, on_result).await
+    }
+
+    async fn run_generated(
+        &self,
+        cases: &[&Case],
+        pool: &Arc<Pool>,
+        on_result: impl Fn(&CaseResult),
+    ) -> Result<Vec<CaseResult>, TargetLost> {
+        self.steering.progress.borrow().add_cases(cases.len());
+        generated::register(cases, self.options);
+        let mut options = self.options.clone();
+        // A service that never deletes expired items would otherwise cost minutes, for what is no promise.
+        options.policy.skips_real_timers = true;
+        // Shrinking explains the failure of a generated program better than a second run does.
+        let reruns = RerunPolicy {
+            expectations: None,
+            ..self.steering.reruns.clone()
+        };
+        let pool = self.pool_without_http().unwrap_or_else(|| pool.clone());
+        Engine::new(pool, options, reruns)
+            .results(cases, on_result)
+            .await
+    }
+
+    /// The model behind the embedded server, which takes less than half the time without HTTP. A recording is of one target.
+    fn pool_without_http(&self) -> Option<Arc<Pool>> {
+        if self.setup.embedded_server.is_none() || self.options.shared.recorder().is_some() {
+            return None;
+        }
+        let settings = self.args.model_settings();
+        let identities = self.setup.description.identities.clone();
+        let factory: TargetFactory = Arc::new(move || {
+            Arc::new(Model::new(settings.clone()).with_identities(identities.clone()))
+        });
+        Some(Arc::new(Pool::of_target(factory, 1)))
     }
 }

@@ -21,19 +21,18 @@ const FAILURES_MAX: usize = 6;
 struct Deciding<'a> {
     case: &'a Case,
     run: &'a CaseReport,
-    breach: Finding,
+    breach: &'a Finding,
 }
 
 impl CheckCommand<'_> {
-    /// Returns how the clean-up has gone, if anything has run. On a real clock nothing does, because each try would wait.
+    /// Rewrites the rows of the report, and returns how the clean-up has gone. On a real clock nothing runs, because each try would wait.
     pub(super) async fn shrink_breaches(
         &self,
         setup: &TargetSetup,
-        report: &Report,
-    ) -> Result<(Vec<Shrunk>, Option<Completion>), CommandError> {
-        let can_shrink = self.selection.is_of_promises && setup.description.movable_clock;
-        if !can_shrink || self.next_breach(report, &[]).is_none() {
-            return Ok((Vec::new(), None));
+        report: &mut Report,
+    ) -> Result<Completion, CommandError> {
+        if !setup.description.movable_clock || self.next_breach(report, &[]).is_none() {
+            return Ok(Completion::default());
         }
         let bar = Bar::new(0, "failures shrunk", "");
         let work = async |service: &CandidateRunner<'_>| {
@@ -44,24 +43,22 @@ impl CheckCommand<'_> {
             {
                 bar.progress_bar.inc_length(1);
                 all.push(self.shrink_breach(&deciding, service, &bar).await);
+                report.promises = promises::whole_rows(self.corpus, report, &all);
                 bar.advance(1, String::new());
             }
-            all
         };
-        let (all, completion) = self.with_candidate_runner(setup, work).await?;
+        let (_, completion) = self.with_candidate_runner(setup, work).await?;
         bar.finish();
-        Ok((all.unwrap_or_default(), Some(completion)))
+        Ok(completion)
     }
 
     /// The first failure of a long history that decides a row, and is not among those that are `shrunk`.
     fn next_breach<'r>(&'r self, report: &'r Report, shrunk: &[Shrunk]) -> Option<Deciding<'r>> {
-        let rows = promises::whole_rows(self.corpus, report, shrunk);
-        rows.into_iter().find_map(|row| {
-            let (id, breach) = row.case.zip(row.breach)?;
-            let case = self.corpus.cases.iter().find(|it| it.id == id)?;
-            let run = report.cases.iter().find(|it| it.id == id)?;
-            let is_new = shrunk.iter().all(|it| !it.is_of(&id, &breach));
-            let breach = *breach;
+        report.promises.iter().find_map(|row| {
+            let (id, breach) = row.case.as_ref().zip(row.breach.as_deref())?;
+            let case = self.corpus.cases.iter().find(|it| it.id == *id)?;
+            let run = report.cases.iter().find(|it| it.id == *id)?;
+            let is_new = shrunk.iter().all(|it| !it.is_of(id, breach));
             (case.is_long_history() && is_new).then_some(Deciding { case, run, breach })
         })
     }

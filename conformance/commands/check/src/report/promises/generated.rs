@@ -32,6 +32,9 @@ struct Ran<'a> {
 /// The restores or the exports of one history on one path.
 struct Recoveries<'a> {
     history: Ran<'a>,
+    /// Its number among the histories of the seed.
+    number: u64,
+    path: RecoveryPath,
     planned_count: usize,
     made_count: usize,
 }
@@ -47,12 +50,13 @@ pub fn add(rows: &mut [PromiseRow], corpus: &Corpus, report: &Report, shrunk: &[
         programs.extend(case.map(|case| Ran { case, run }));
     }
     add_damage(rows, &programs, shrunk);
+    let all = Vec::from_iter(programs.iter().copied().flat_map(Recoveries::of));
     for (row, promise) in rows.iter_mut().zip(Promise::all()) {
         if let Some(path) = promise
             .path
             .filter(|_| row.is_open() && !row.is_inconclusive())
         {
-            add_gaps(row, path, &programs);
+            add_gaps(row, &furthest(path, &all), &programs);
         }
     }
 }
@@ -112,12 +116,8 @@ fn is_breach_of(
 }
 
 /// Says what the programs have not judged of a path on which they have found no damage.
-fn add_gaps(row: &mut PromiseRow, path: RecoveryPath, programs: &[Ran<'_>]) {
-    let all = recoveries(path, programs);
-    if let Some((program, why)) = all
-        .iter()
-        .find_map(|it| Some((it.history, doubt(it, path)?)))
-    {
+fn add_gaps(row: &mut PromiseRow, all: &[&Recoveries<'_>], programs: &[Ran<'_>]) {
+    if let Some((program, why)) = all.iter().find_map(|it| Some((it.history, it.doubt()?))) {
         return row.overrule(Answer::NotJudged, why, Some(&program.case.id));
     }
     let planned_count: usize = all.iter().map(|it| it.planned_count).sum();
@@ -141,44 +141,59 @@ fn add_gaps(row: &mut PromiseRow, path: RecoveryPath, programs: &[Ran<'_>]) {
     }
 }
 
-/// The recoveries of each history. Of one that was drawn again, the run that has made the most counts.
-fn recoveries<'a>(path: RecoveryPath, programs: &[Ran<'a>]) -> Vec<Recoveries<'a>> {
-    let mut by_number = BTreeMap::<u64, Recoveries<'_>>::new();
-    for history in programs.iter().copied() {
-        let Some(Generated::History(plan)) = Generated::of_id(&history.case.id) else {
-            continue;
-        };
-        let Ran { case, run } = history;
-        let steps = case.steps.iter().enumerate();
-        let planned = steps.filter(|(_, step)| RecoveryPath::started_by(case, step) == Some(path));
-        let positions = Vec::from_iter(planned.map(|(index, _)| format!("steps/{index}")));
-        let is_made = |it: &&String| run.verdict == Verdict::Pass || run.trail.has_passed(it);
-        let counted = Recoveries {
-            history,
-            planned_count: positions.len(),
-            made_count: positions.iter().filter(is_made).count(),
-        };
-        let best = by_number.get(&plan.number);
-        if counted.planned_count > 0 && best.is_none_or(|it| it.made_count < counted.made_count) {
-            by_number.insert(plan.number, counted);
+/// The recoveries of each history on a path. Of one that was drawn again, the run that has made the most counts.
+fn furthest<'r, 'a>(path: RecoveryPath, all: &'r [Recoveries<'a>]) -> Vec<&'r Recoveries<'a>> {
+    let mut by_number = BTreeMap::new();
+    for recoveries in all.iter().filter(|it| it.path == path) {
+        let best = by_number.entry(recoveries.number).or_insert(recoveries);
+        if best.made_count < recoveries.made_count {
+            *best = recoveries;
         }
     }
     by_number.into_values().collect()
 }
 
-/// Why a history may have met a defect of the path, without being able to tell.
-fn doubt(recoveries: &Recoveries<'_>, path: RecoveryPath) -> Option<String> {
-    let Ran { case, run } = recoveries.history;
-    let (verdict, reason) = run.ending();
-    let has_no_verdict = matches!(verdict, Verdict::Indeterminate | Verdict::Pending);
-    if has_no_verdict && recoveries.made_count < recoveries.planned_count {
-        return Some(words::plain_names(&reason));
+impl<'a> Recoveries<'a> {
+    /// Those of each path that a program takes, if it is a history.
+    fn of(history: Ran<'a>) -> Vec<Self> {
+        let Ran { case, run } = history;
+        let Some(Generated::History(plan)) = Generated::of_id(&case.id) else {
+            return Vec::new();
+        };
+        let mut by_path = BTreeMap::new();
+        for (index, step) in case.steps.iter().enumerate() {
+            let Some(path) = RecoveryPath::started_by(case, step) else {
+                continue;
+            };
+            let counted = by_path.entry(path).or_insert(Self {
+                history,
+                number: plan.number,
+                path,
+                planned_count: 0,
+                made_count: 0,
+            });
+            let is_made =
+                run.verdict == Verdict::Pass || run.trail.has_passed(&format!("steps/{index}"));
+            counted.planned_count += 1;
+            counted.made_count += usize::from(is_made);
+        }
+        by_path.into_values().collect()
     }
-    let is_of_path = |it: &&Finding| RecoveryPath::of_comparison(case, &it.step) == Some(path);
-    let findings = run.findings().into_iter();
-    let mut unjudged =
-        findings.filter(|it| it.blamed == Blamed::Unjudged && it.shows_wrong_items());
-    unjudged.find(is_of_path).map(words::cause)
+
+    /// Why the history may have met a defect of the path, without being able to tell.
+    fn doubt(&self) -> Option<String> {
+        let Ran { case, run } = self.history;
+        let (verdict, reason) = run.ending();
+        let has_no_verdict = matches!(verdict, Verdict::Indeterminate | Verdict::Pending);
+        if has_no_verdict && self.made_count < self.planned_count {
+            return Some(words::plain_names(&reason));
+        }
+        let is_unjudged = |it: &&Finding| it.blamed == Blamed::Unjudged && it.shows_wrong_items();
+        let mut unjudged = run.findings().into_iter().filter(is_unjudged);
+        let of_path =
+            unjudged.find(|it| RecoveryPath::of_comparison(case, &it.step) == Some(self.path));
+        of_path.map(words::cause)
+    }
 }
 
 /// The features that the histories do without, because their probes have not passed.
