@@ -276,12 +276,14 @@ pub struct Completion {
     has_costly_leftovers: bool,
     /// Whether the credentials expired during the run.
     pub has_expired: bool,
+    /// Whether the service could no longer be reached.
+    pub has_lost_service: bool,
 }
 
 impl Completion {
     /// Whether every case was run to its end.
     pub fn is_complete(self) -> bool {
-        !self.interrupted && !self.has_expired
+        !self.interrupted && !self.has_expired && !self.has_lost_service
     }
 
     /// The exit status and the reason, if the run or its clean-up on AWS is incomplete.
@@ -290,6 +292,8 @@ impl Completion {
             Some((INTERRUPTED, "the run was interrupted"))
         } else if self.has_expired {
             Some((EXIT_ERROR, "the credentials have expired"))
+        } else if self.has_lost_service {
+            Some((EXIT_ERROR, "the service was lost before the run ended"))
         } else if self.has_costly_leftovers {
             Some((EXIT_ERROR, "the clean-up is incomplete"))
         } else {
@@ -311,6 +315,7 @@ impl Default for Completion {
             is_known_clean: true,
             has_costly_leftovers: false,
             has_expired: false,
+            has_lost_service: false,
         }
     }
 }
@@ -394,7 +399,7 @@ mod tests {
             interrupted,
             has_costly_leftovers,
             is_known_clean: false,
-            has_expired: false,
+            ..Completion::default()
         };
         assert_eq!(completion(false, false).status(0), 0);
         assert_eq!(completion(false, true).status(0), 2);

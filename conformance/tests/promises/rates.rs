@@ -10,7 +10,7 @@ use lookback_client::{Need, Target};
 use lookback_engine::pool::Pool;
 use lookback_engine::{Engine, RerunPolicy};
 use lookback_in_process::model::Model as ModelTarget;
-use lookback_machine::{Feature, rate_programs};
+use lookback_machine::{Feature, RateKind, rate_program};
 use lookback_reference::{Choices, Settings, Throttling};
 
 use crate::limits::Algorithm::*;
@@ -26,7 +26,9 @@ const REAL_WAIT_S_MAX: i64 = 125;
 
 fn programs(seed: u64, clock: Clock) -> Vec<Program> {
     let wait_s_max = (clock == Clock::Real).then_some(REAL_WAIT_S_MAX);
-    rate_programs(seed, &BTreeSet::from_iter(Feature::all()), wait_s_max)
+    let features = BTreeSet::from_iter(Feature::all());
+    let programs = RateKind::ALL.map(|it| rate_program(it, seed, &features, wait_s_max).unwrap());
+    programs.into()
 }
 
 fn program(id: &str, seed: u64, clock: Clock) -> Program {
@@ -92,7 +94,12 @@ fn a_seed_gives_the_same_programs_and_a_real_clock_has_time_for_them() {
             program.id
         );
     }
-    assert!(rate_programs(1, &BTreeSet::new(), None).is_empty());
+    let without_features = |kind| rate_program(kind, 1, &BTreeSet::new(), None);
+    assert!(
+        RateKind::ALL
+            .into_iter()
+            .all(|it| without_features(it).is_none())
+    );
 }
 
 #[test]
@@ -113,7 +120,7 @@ fn the_first_patterns_name_their_triggers() {
     );
     assert_eq!(
         reason(Debt, ("DeleteBackup", 10.0)),
-        "DeleteBackup is throttled below 10 calls a second after a burst above a limit, and a pause does not help"
+        "DeleteBackup is throttled below 10 calls a second after a burst above a limit, and still after a pause"
     );
 }
 
@@ -148,13 +155,13 @@ fn each_kind_of_broken_limiter_is_shown() {
     let kinds = [
         (Spacing, restore, "in a pair of calls"),
         (WholeTokens, list, "come unevenly"),
-        (Lockout, create, "above a limit, and a pause does not help"),
+        (Lockout, create, "above a limit, and still after a pause"),
         (Debt, recovery, "after a burst above a limit"),
         (UntilPause, create, "with short pauses"),
         (SlowRefill, restore, "in bursts a second apart"),
         (LongWindow(60, 120), delete, "are deleted"),
         (LongWindow(60, 300), describe, "half a minute"),
-        (LongWindow(3_600, 350), list, "of steady polling"),
+        (LongWindow(3_600, 200), list, "of steady polling"),
         (LongWindow(86_400, 250), create, "hundreds of backups"),
         (RecurringWindow(60), describe, "after a pause of a minute"),
         (RecurringWindow(3_600), list, "after a pause of an hour"),

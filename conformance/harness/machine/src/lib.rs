@@ -73,7 +73,7 @@ pub use fixed::fixed_scripts;
 pub use goal::{Goal, GoalGroup, PageChange};
 use machine::Machine;
 pub use probes::QUICK_PROBE_S;
-pub use rates::rate_programs;
+pub use rates::{RateKind, rate_program};
 pub use script::{Origin, Script};
 
 /// An item or a key in DynamoDB JSON. Its strings may refer to the variables of the case.

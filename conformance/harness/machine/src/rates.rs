@@ -17,32 +17,54 @@ use serde_json::json;
 use crate::Feature;
 use crate::time::POLL_S_MAX;
 
-/// The programs for a service with these features. On a real clock, each waits for at most `wait_s_max`, and they may run side by side.
-/// `None` stands for a movable clock.
-pub fn rate_programs(
+/// What a program tries, the plainest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RateKind {
+    Patterns,
+    Restores,
+    Exports,
+}
+
+impl RateKind {
+    pub const ALL: [Self; 3] = [Self::Patterns, Self::Restores, Self::Exports];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Patterns => "patterns",
+            Self::Restores => "restores",
+            Self::Exports => "exports",
+        }
+    }
+}
+
+/// The program of a kind, unless the `features` or the time do not suffice. On a real clock, it waits for at most `wait_s_max`, which is
+/// `None` on a movable one.
+pub fn rate_program(
+    kind: RateKind,
     seed: u64,
     features: &BTreeSet<Feature>,
     wait_s_max: Option<i64>,
-) -> Vec<Program> {
+) -> Option<Program> {
     let has = |feature| features.contains(&feature);
-    let draw = |stream| Draw {
-        random: SeededRng::new(seed, stream),
+    let draw = Draw {
+        kind,
+        random: SeededRng::new(seed, kind as u64),
         has_point_in_time: has(Feature::PointInTime),
         wait_s_max,
     };
-    let mut programs = Vec::new();
-    if has(Feature::Backups) {
-        programs.extend(draw(0).patterns_program());
-        programs.push(draw(1).restores_program());
-    }
-    if has(Feature::Exports) {
-        programs.push(draw(2).exports_program());
-    }
-    programs
+    let program = match kind {
+        RateKind::Patterns if has(Feature::Backups) => draw.patterns_program()?,
+        RateKind::Restores if has(Feature::Backups) => draw.restores_program(),
+        RateKind::Exports if has(Feature::Exports) => draw.exports_program(),
+        _ => return None,
+    };
+    let has_time = wait_s_max.is_none_or(|it| program.waits_s() <= it as f64);
+    has_time.then_some(program)
 }
 
 /// What one program is drawn from.
 struct Draw {
+    kind: RateKind,
     random: SeededRng,
     has_point_in_time: bool,
     wait_s_max: Option<i64>,
@@ -59,7 +81,7 @@ impl Draw {
     }
 
     /// A program with empty tables of these names.
-    fn program(&self, name: &str, clause: &str, tables: &[&str], steps: Vec<Action>) -> Program {
+    fn program(&self, clause: &str, tables: &[&str], steps: Vec<Action>) -> Program {
         let empty_table = TableSpec {
             hash: "pk:S".to_owned(),
             range: None,
@@ -71,7 +93,7 @@ impl Draw {
             .iter()
             .map(|it| ((*it).to_owned(), empty_table.clone()));
         Program {
-            id: format!("rate/{name}"),
+            id: format!("rate/drawn-{}", self.kind.name()),
             clauses: vec![clause.to_owned()],
             needs: Vec::from_iter(self.has_movable_clock().then_some(Need::MovableClock)),
             tables: BTreeMap::from_iter(tables),

@@ -7,10 +7,12 @@
 //! | --- | --- |
 //! | `generated` | makes a case of each program of the state machine, with an id from which it can be drawn again |
 //! | `search` | decides which of them run |
+//! | `rates` | plans the programs that try the rates and quotas |
 //! | `damage` | says which recovery path a finding of such a program counts against |
 
 pub(crate) mod damage;
 pub(crate) mod generated;
+pub(crate) mod rates;
 pub(crate) mod search;
 
 use std::sync::LazyLock;

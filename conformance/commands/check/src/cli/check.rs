@@ -19,6 +19,7 @@ mod reasons;
 mod replay;
 mod rerun;
 mod results;
+mod schedule;
 mod select;
 
 use std::sync::Arc;
@@ -85,7 +86,7 @@ pub async fn run(
     if let Some(status) = check.report_if_complete()? {
         return Ok(status);
     }
-    let cost = args.estimate_cost(&corpus, &check.cases);
+    let cost = args.estimate_cost(&corpus, &selection, &check.cases);
     aws::confirm_cost(&args.aws, args.budget, &args.at.region, cost).await?;
     let mut signals = (listen()?, listen()?);
     let setup = match check.connect(&mut signals.0).await {

@@ -16,6 +16,7 @@
 mod breach;
 mod formats;
 mod generated;
+mod rates;
 mod shrunk;
 
 use std::collections::BTreeSet;
@@ -148,6 +149,13 @@ impl PromiseRow {
         self.case = case.map(str::to_owned);
         self.left_out.clear();
         self.is_partly_kept = false;
+    }
+
+    /// Withdraws "kept" from a row whose cases have passed, without giving status 3.
+    fn overrule_as_untried(&mut self) {
+        let why = "its cases pass, but no generated program has tried to break it";
+        self.overrule(Answer::NotJudged, why.to_owned(), None);
+        self.is_partly_kept = true;
     }
 
     /// Whether it gives status 3.

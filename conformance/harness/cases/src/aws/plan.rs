@@ -37,12 +37,14 @@ pub fn metered_model(estimate: &Estimate) -> Arc<dyn Target> {
     }))
 }
 
-/// Estimates the cost of running `cases` to their end on a service that lacks the `unsupported` capabilities.
+/// Estimates the cost of running batches of cases to their end on a service that lacks the `unsupported` capabilities. The batches follow
+/// each other, and `jobs` cases of one run at a time.
 ///
 /// # Errors
 /// The model did not respond to a request.
-pub async fn estimate_cases(
-    cases: impl IntoIterator<Item = &Case>,
+pub async fn estimate_batches(
+    batches: &[Vec<&Case>],
+    jobs: usize,
     unsupported: UnsupportedCapabilities,
 ) -> Result<Estimate, TargetLost> {
     let options = Options {
@@ -51,8 +53,11 @@ pub async fn estimate_cases(
         ..Options::new()
     };
     let estimate = Estimate::default();
-    for case in cases {
-        judge_case(metered_model(&estimate).as_ref(), case, 0, &options).await?;
+    for batch in batches {
+        for case in batch {
+            judge_case(metered_model(&estimate).as_ref(), case, 0, &options).await?;
+        }
+        estimate.end_batch(jobs);
     }
     Ok(estimate)
 }

@@ -4,8 +4,8 @@ use lookback_client::pace::per_second;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::generated::RATES;
-use crate::program::{Action, Call};
+use super::generated::{BURST, RATES};
+use crate::program::{Action, Call, Program};
 
 /// The operations whose rates are judged. Others are only sent beside them.
 pub const LIMITED: [&str; 6] = [
@@ -147,6 +147,15 @@ impl RatePattern {
         }
         self
     }
+}
+
+/// Whether a program sends whole rates, which leaves no room for the calls of others.
+pub fn sends_load(program: &Program) -> bool {
+    tests_full_rates(program) || program.has_call(BURST)
+}
+
+pub fn tests_full_rates(program: &Program) -> bool {
+    program.has_call(RATES)
 }
 
 /// How long the patterns that a step spells out wait.

@@ -9,6 +9,7 @@
 use std::sync::Once;
 use std::time::Duration;
 
+use lookback_cases::finding::Place;
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, TargetLost, UNREPEATED, Verdict};
 use lookback_cases::verdict::trail::ClockDoubt;
@@ -44,7 +45,9 @@ impl Engine {
             .run_once(lease, program, number, options, recorded)
             .await?;
         let doubts = instance.begin_with(Care::default());
-        let has_failed = result.failure.is_some() && !lease.health().is_broken();
+        // The runner has proved a throttle on both clocks, and the limit may still be used up.
+        let mut findings = result.failure.iter().flat_map(|it| &it.0);
+        let has_failed = findings.any(|it| it.place != Place::Rate) && !lease.health().is_broken();
         if has_failed && instance.tracer_error().is_none() {
             result = match care_for(doubts, instance, options) {
                 Remedy::None => result,

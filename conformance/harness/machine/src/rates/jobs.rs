@@ -116,7 +116,7 @@ impl Draw {
             }
             count += size;
         }
-        self.program("drawn-restores", "RATE-007", &[TABLE], steps)
+        self.program("RATE-007", &[TABLE], steps)
     }
 
     /// Each kind exceeds the quota in all. On a movable clock, its last wave takes the whole quota, which shows a single lost slot.
@@ -183,7 +183,7 @@ impl Draw {
         }
         Program {
             buckets: vec!["files".to_owned()],
-            ..self.program("drawn-exports", "RATE-008", &[TABLE], steps)
+            ..self.program("RATE-008", &[TABLE], steps)
         }
     }
 }

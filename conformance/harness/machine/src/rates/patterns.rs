@@ -124,7 +124,7 @@ impl Draw {
         steps.extend(TABLES.map(|(_, backup)| self.await_backup(backup, 4)));
         steps.push(RatePattern::step(&patterns));
         let tables = TABLES.map(|it| it.0);
-        let program = self.program("drawn-patterns", "RATE-003", &tables, steps);
+        let program = self.program("RATE-003", &tables, steps);
         (!patterns.is_empty()).then_some(program)
     }
 

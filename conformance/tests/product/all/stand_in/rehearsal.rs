@@ -13,6 +13,7 @@ use lookback_account::cost::Estimate;
 use lookback_conformance::cli;
 use lookback_conformance::cli::args::Cli;
 use regex::Regex;
+use serde_json::Value;
 use tokio::runtime::Builder;
 
 use super::as_recorded;
@@ -24,6 +25,8 @@ use account::{BUCKET, InVirtualTime, REGION, SECRET};
 const COMMAND: &str = "LOOKBACK_REHEARSED_COMMAND";
 /// If it is set, the service differs from the model.
 const DIFFERS: &str = "LOOKBACK_REHEARSED_DIFFERENCE";
+/// If it is set, the outage of the network lasts longer than a run waits.
+const IS_LOST: &str = "LOOKBACK_REHEARSED_LOSS";
 /// Separates the command's output from what the run has used.
 const USED: &str = "=== used\n";
 
@@ -59,7 +62,12 @@ pub fn run_in_this_process() {
     let (bill, mut runtime) = (Estimate::default(), Builder::new_current_thread());
     let runtime = runtime.enable_all().start_paused(true).build().unwrap();
     let whole = async || {
-        let service = InVirtualTime::new(&gateway, clock, sockets.handle().clone(), &bill);
+        let outage_s = match std::env::var_os(IS_LOST) {
+            Some(_) => 100..600,
+            None => 300..330,
+        };
+        let handle = sockets.handle().clone();
+        let service = InVirtualTime::new(&gateway, clock, handle, &bill, outage_s);
         lookback_service::setup::serve_in_process(
             &gateway.url,
             as_recorded::wrap(Arc::new(service)),
@@ -81,7 +89,7 @@ pub fn run_in_this_process() {
     );
     // What the report says that recovery programs leave out for its cost. The plan prices the capacity of item programs.
     let of_item_program = Regex::new(r#""TableName":"lb-\w+-0-"#).unwrap();
-    let is_billed = |it: &&&(String, serde_json::Value)| {
+    let is_billed = |it: &&&(String, Value)| {
         let body = it.1.to_string();
         line.starts_with("explore")
             && !it.0.contains("Item")
@@ -130,7 +138,20 @@ fn quantities(bill: &str) -> BTreeMap<String, u64> {
         .collect()
 }
 
-fn assert_passes_within_its_plan(line: &str, has_shared_bucket: bool) {
+/// The JSON report that `check` has left in a folder. It has to lie beside a recording, and nothing else.
+fn kept_report(folder: &Path) -> Value {
+    let entries = std::fs::read_dir(folder).unwrap();
+    let mut paths = Vec::from_iter(entries.map(|it| it.unwrap().path()));
+    paths.sort();
+    let [report, recording] = &paths[..] else {
+        panic!("{paths:?}");
+    };
+    assert_eq!(*recording, report.with_extension("jsonl.gz"));
+    std::fs::read_to_string(report).unwrap().parse().unwrap()
+}
+
+/// Returns the report of `check`, and null for another command.
+fn assert_passes_within_its_plan(line: &str, has_shared_bucket: bool) -> Value {
     let line = match has_shared_bucket {
         true => format!("{line} --bucket {BUCKET}/lookback"),
         false => line.to_owned(),
@@ -139,7 +160,11 @@ fn assert_passes_within_its_plan(line: &str, has_shared_bucket: bool) {
     let Rehearsal { report, used, all } = rehearse(&line, folder.path(), &[]);
     println!("{all}");
     assert!(used.starts_with("status 0\n"));
-    assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 0);
+    let mut kept = Value::Null;
+    match line.starts_with("check") {
+        true => kept = kept_report(folder.path()),
+        false => assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 0),
+    }
     // Each path that DynamoDB has is judged, and no time runs out.
     for excuse in ["not settled in time", "a bucket of its own", "inconclusive"] {
         assert!(!report.contains(excuse), "{excuse}");
@@ -167,6 +192,25 @@ fn assert_passes_within_its_plan(line: &str, has_shared_bucket: bool) {
     let planned = figures(r"duration: up to (\d+) (\w+) and (\d+) calls", &report);
     let taken = figures(r"took (\d+) (s) and (\d+) calls", &used);
     assert!(taken[0] <= planned[0] && taken[1] <= planned[1]);
+    kept
+}
+
+/// Each row says all that an hour can show.
+fn assert_first_hour_judges_each_promise(has_shared_bucket: bool) {
+    let report = assert_passes_within_its_plan(PROMISES, has_shared_bucket);
+    let rows = report["promises"].as_array().unwrap();
+    assert_eq!(rows.len(), 6);
+    for row in rows {
+        let reason = row["reason"].as_str().unwrap_or_default();
+        let is_as_expected = match row["id"].as_str().unwrap() {
+            "system-backup-expiry" | "point-in-time-recovery" => {
+                reason.contains("35 days") && row["case"].is_null()
+            }
+            "rate-limits" => row["answer"] == "kept" && reason == "enforces the limits",
+            _ => row["answer"] == "kept",
+        };
+        assert!(is_as_expected, "{row}");
+    }
 }
 
 const PROMISES: &str = "check --profile promises";
@@ -175,13 +219,13 @@ const EXPLORE: &str = "explore --seed 7";
 
 #[test]
 fn the_promises_are_kept() {
-    assert_passes_within_its_plan(PROMISES, false);
+    assert_first_hour_judges_each_promise(false);
 }
 
 #[test]
 #[ignore = "takes a minute; .ci/run full runs it"]
 fn the_promises_are_kept_in_a_shared_bucket() {
-    assert_passes_within_its_plan(PROMISES, true);
+    assert_first_hour_judges_each_promise(true);
 }
 
 #[test]
@@ -206,6 +250,18 @@ fn a_short_exploration_passes_in_a_shared_bucket() {
 }
 
 #[test]
+fn a_run_that_loses_its_service_keeps_its_verdicts() {
+    let line = "check --case survival/list-after-the-table-is-gone --case consistency/changes-a-minute-after-are-out";
+    let folder = tempfile::tempdir().unwrap();
+    let Rehearsal { used, all, .. } = rehearse(line, folder.path(), &[IS_LOST]);
+    assert!(used.starts_with("status 2\n"), "{all}");
+    let report = kept_report(folder.path());
+    let cases = report["cases"].as_array().unwrap();
+    let verdicts = Vec::from_iter(cases.iter().map(|it| it["verdict"].as_str().unwrap()));
+    assert_eq!(verdicts, ["indeterminate", "pass"], "{all}");
+}
+
+#[test]
 fn a_step_that_allows_more_time_than_its_run_waits_for_a_backup_in_use() {
     let case = r#"{"title": "A backup in use", "clauses": ["BACKUP-DELETE-001"], "tables": {"t": {}}, "steps": [
         {"call": "CreateBackup", "in": {"TableName": "${t}", "BackupName": "one"}, "bind": {"arn": "/BackupDetails/BackupArn"}},
@@ -215,7 +271,10 @@ fn a_step_that_allows_more_time_than_its_run_waits_for_a_backup_in_use() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("case.json"), case).unwrap();
     let Rehearsal { report, all, .. } = rehearse("check --case-file case.json", folder.path(), &[]);
-    assert!(report.contains("result      nothing unexpected\n"), "{all}");
+    assert!(
+        report.contains("result      nothing unexpected; 1 request throttled\n"),
+        "{all}"
+    );
 }
 
 #[test]

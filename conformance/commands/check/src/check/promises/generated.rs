@@ -7,19 +7,23 @@
 //! | `generated/seed-0-history-3` | the fourth history of a seed |
 //! | `generated/seed-0-history-3-without-1c0` | the same without some features, which are the bits of that hexadecimal number |
 //! | `generated/seed-0-history-3-within-125` | the same for a real clock, with waits of 125 seconds at most |
+//! | `generated/seed-0-rates-restores` | the restores in a row of a seed, with the same endings |
 
 use std::collections::BTreeSet;
 
 use lookback_cases::case::Case;
 use lookback_cases::finding::RecoveryPath;
 use lookback_cases::program::GENERATED;
-use lookback_machine::{Feature, OrdinaryPlan};
+use lookback_machine::{Feature, OrdinaryPlan, RateKind};
+
+use super::rates::{self, RatePlan};
 
 #[derive(Clone, Debug)]
 pub enum Generated {
     Probe(Feature),
     QuickProbe(Feature),
     History(OrdinaryPlan),
+    Rates(RatePlan),
 }
 
 /// The features that a history may use on this kind of clock.
@@ -40,48 +44,80 @@ fn name_in_ids(feature: Feature) -> String {
     feature.name().to_lowercase().replace(' ', "-")
 }
 
-/// The plan that the part of an id after [`GENERATED`] stands for, unless that has a spelling of its own.
-fn plan_of(name: &str) -> Option<OrdinaryPlan> {
+/// The history or the rates that the part of an id after [`GENERATED`] stands for, unless that has a spelling of its own.
+fn planned(name: &str) -> Option<Generated> {
     let value_after = |word: &str| name.split('-').skip_while(|it| *it != word).nth(1);
     let wait_s_max = match value_after("within") {
         Some(seconds) => Some(i64::from(seconds.parse::<u32>().ok()?)),
         None => None,
     };
     let left_out = u64::from_str_radix(value_after("without").unwrap_or("0"), 16).ok()?;
-    let all = features(wait_s_max.is_some());
+    let is_used = |feature: &Feature| left_out & bit(*feature) == 0;
+    let seed = value_after("seed")?.parse().ok()?;
+    if let Some(name) = value_after("rates") {
+        return Some(Generated::Rates(RatePlan {
+            seed,
+            kind: RateKind::ALL.into_iter().find(|it| it.name() == name)?,
+            features: rates::FEATURES.into_iter().filter(is_used).collect(),
+            wait_s_max,
+        }));
+    }
     let plan = OrdinaryPlan {
-        seed: value_after("seed")?.parse().ok()?,
+        seed,
         number: value_after("history")?.parse().ok()?,
-        features: BTreeSet::from_iter(all.filter(|it| left_out & bit(*it) == 0)),
+        features: features(wait_s_max.is_some()).filter(is_used).collect(),
         wait_s_max,
     };
-    (plan.number < OrdinaryPlan::COUNT).then_some(plan)
+    (plan.number < OrdinaryPlan::COUNT).then_some(Generated::History(plan))
+}
+
+/// The end of an id, for a program that has `used` some of `all` its features.
+fn ending(
+    all: impl IntoIterator<Item = Feature>,
+    used: &BTreeSet<Feature>,
+    wait_s_max: Option<i64>,
+) -> String {
+    let mut ending = String::new();
+    let left_out = all.into_iter().filter(|it| !used.contains(it));
+    if let bits @ 1.. = left_out.map(bit).sum::<u64>() {
+        ending += &format!("-without-{bits:x}");
+    }
+    if let Some(wait_s_max) = wait_s_max {
+        ending += &format!("-within-{wait_s_max}");
+    }
+    ending
 }
 
 impl Generated {
     pub fn id(&self) -> String {
-        let plan = match self {
-            Self::Probe(feature) => return format!("{GENERATED}probe-{}", name_in_ids(*feature)),
+        match self {
+            Self::Probe(feature) => format!("{GENERATED}probe-{}", name_in_ids(*feature)),
             Self::QuickProbe(feature) => {
-                return format!("{GENERATED}quick-probe-{}", name_in_ids(*feature));
+                format!("{GENERATED}quick-probe-{}", name_in_ids(*feature))
             }
-            Self::History(plan) => plan,
-        };
-        let mut id = format!("{GENERATED}seed-{}-history-{}", plan.seed, plan.number);
-        let left_out = features(plan.wait_s_max.is_some()).filter(|it| !plan.features.contains(it));
-        if let bits @ 1.. = left_out.map(bit).sum::<u64>() {
-            id += &format!("-without-{bits:x}");
+            Self::History(plan) => {
+                let all = features(plan.wait_s_max.is_some());
+                let ending = ending(all, &plan.features, plan.wait_s_max);
+                format!(
+                    "{GENERATED}seed-{}-history-{}{ending}",
+                    plan.seed, plan.number
+                )
+            }
+            Self::Rates(plan) => {
+                let ending = ending(rates::FEATURES, &plan.features, plan.wait_s_max);
+                format!(
+                    "{GENERATED}seed-{}-rates-{}{ending}",
+                    plan.seed,
+                    plan.kind.name()
+                )
+            }
         }
-        if let Some(wait_s_max) = plan.wait_s_max {
-            id += &format!("-within-{wait_s_max}");
-        }
-        id
     }
 
     pub fn of_id(id: &str) -> Option<Self> {
-        let history = plan_of(id.strip_prefix(GENERATED)?).map(Self::History);
+        let planned = planned(id.strip_prefix(GENERATED)?);
         let probes = features(true).flat_map(|it| [Self::Probe(it), Self::QuickProbe(it)]);
-        history.into_iter().chain(probes).find(|it| it.id() == id)
+        planned.into_iter().chain(probes).find(|it| it.id() == id)
     }
 
     /// `None` if its plan leaves it nothing to do.
@@ -94,6 +130,7 @@ impl Generated {
                 let title = "Every recovery of a generated history has the right items";
                 (plan.script(), title.to_owned())
             }
+            Self::Rates(plan) => return plan.case(self.id()),
         };
         if script.program.steps.is_empty() {
             return None;
@@ -134,6 +171,8 @@ mod tests {
             };
             assert_eq!(format!("{again:?}"), format!("{plan:?}"));
         }
+        let rates = Generated::of_id("generated/seed-3-rates-restores-without-2-within-30");
+        assert!(rates.is_some_and(|it| it.case().is_some()));
         let probe = Generated::of_id("generated/probe-global-indexes");
         assert!(matches!(
             probe,
@@ -149,6 +188,7 @@ mod tests {
             "seed-0-history-1-within--5",
             "history-1-seed-0",
             "probe-nothing",
+            "seed-0-rates-nothing",
             "",
         ] {
             assert!(

@@ -4,15 +4,17 @@
 //! damages a path may end there, so it is drawn again without that path.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Mutex;
 
 use lookback_cases::case::Case;
 use lookback_cases::finding::{Findings, RecoveryPath};
 use lookback_cases::run::{CaseResult, TargetLost, Verdict};
-use lookback_machine::{Feature, OrdinaryPlan};
+use lookback_machine::{Feature, OrdinaryPlan, RateKind};
 
 use super::damage;
 use super::generated::{self, Generated};
+use super::rates::RatePlan;
 
 /// The paths that a service has only with point-in-time recovery.
 const OF_CONTINUOUS_BACKUPS: [Feature; 3] = [
@@ -21,10 +23,28 @@ const OF_CONTINUOUS_BACKUPS: [Feature; 3] = [
     Feature::Exports,
 ];
 
+/// What DynamoDB lacks, a run on it lacks, or AWS bills by the hour or through KMS. It has all other features, so none is probed.
+const NOT_ON_AWS: [Feature; 8] = [
+    Feature::NoLag,
+    Feature::OtherAccounts,
+    Feature::OtherRegions,
+    Feature::CapacityChanges,
+    Feature::InitialSettings,
+    Feature::RestoreOptions,
+    Feature::ExportOptions,
+    Feature::ImportOptions,
+];
+/// Each restore takes DynamoDB minutes, so all histories would take many hours.
+const HISTORIES_ON_AWS: u64 = 3;
+
+/// On a real clock, jobs in a row come after all other programs, and get this part of their time.
+const JOBS_SHARE_OF_WAITS: i64 = 4;
+
 pub struct Search {
     seed: u64,
     /// The limit on the waits of a history. `None` on a movable clock.
     wait_s_max: Option<i64>,
+    is_on_aws: bool,
     drawn: Mutex<Vec<Case>>,
 }
 
@@ -36,7 +56,15 @@ impl Search {
         Self {
             seed,
             wait_s_max,
+            is_on_aws: false,
             drawn: Mutex::default(),
+        }
+    }
+
+    pub fn on_aws(seed: u64, wait_s_max: i64) -> Self {
+        Self {
+            is_on_aws: true,
+            ..Self::new(seed, Some(wait_s_max))
         }
     }
 
@@ -70,7 +98,7 @@ impl Search {
         });
         let mut results = Vec::from_iter(probed.into_values().map(|(_, result)| result));
 
-        let mut numbers = Vec::from_iter(0..OrdinaryPlan::COUNT);
+        let mut numbers = Vec::from_iter(self.numbers());
         loop {
             drop_unfounded(&mut features);
             let is_left = |path: &RecoveryPath| features.contains(&Feature::of_path(*path));
@@ -94,17 +122,65 @@ impl Search {
         }
     }
 
+    /// Tries to break the rates with programs of these kinds, side by side.
+    ///
+    /// # Errors
+    /// The service has become unreachable.
+    pub async fn run_rates(
+        &self,
+        kinds: &[RateKind],
+        features: &BTreeSet<Feature>,
+        run: &impl AsyncFn(&[&Case]) -> Result<Vec<CaseResult>, TargetLost>,
+    ) -> Result<Vec<CaseResult>, TargetLost> {
+        let programs = Vec::from_iter(kinds.iter().map(|it| self.rates(*it, features)));
+        let batch = self.run_batch(&programs, run).await?;
+        Ok(batch.into_values().map(|(_, result)| result).collect())
+    }
+
+    /// What runs on AWS if every promise is tried: the patterns of rates, and the histories.
+    pub fn batches_on_aws(&self) -> [Vec<Case>; 2] {
+        let paths = super::Promise::all().iter().filter_map(|it| it.path);
+        let features = self.useful_features(&paths.collect());
+        let histories = self.numbers().map(|it| self.history(it, &features));
+        let patterns = vec![self.rates(RateKind::Patterns, &[Feature::Backups].into())];
+        [patterns, histories.collect()]
+            .map(|batch| batch.iter().filter_map(Generated::case).collect())
+    }
+
+    /// The numbers of the histories.
+    fn numbers(&self) -> Range<u64> {
+        match self.is_on_aws {
+            true => 0..HISTORIES_ON_AWS,
+            false => 0..OrdinaryPlan::COUNT,
+        }
+    }
+
+    fn rates(&self, kind: RateKind, features: &BTreeSet<Feature>) -> Generated {
+        let share = match kind {
+            RateKind::Patterns => 1,
+            RateKind::Restores | RateKind::Exports => JOBS_SHARE_OF_WAITS,
+        };
+        Generated::Rates(RatePlan {
+            seed: self.seed,
+            kind,
+            features: features.clone(),
+            wait_s_max: self.wait_s_max.map(|it| it / share),
+        })
+    }
+
     /// The features that can help to break these paths.
     fn useful_features(&self, open_paths: &BTreeSet<RecoveryPath>) -> BTreeSet<Feature> {
         let open = BTreeSet::from_iter(open_paths.iter().copied().map(Feature::of_path));
         let mut features = BTreeSet::from_iter(generated::features(self.has_real_clock()));
         features.retain(|it| !has_row(*it) || open.contains(it));
+        features.retain(|it| !self.is_on_aws || !NOT_ON_AWS.contains(it));
         drop_unfounded(&mut features);
         features
     }
 
     fn probe(&self, feature: Feature) -> Option<Generated> {
         match self.has_real_clock() {
+            _ if self.is_on_aws => None,
             true => Some(Generated::QuickProbe(feature)),
             // The cases of its promise have run before.
             false if has_row(feature) => None,

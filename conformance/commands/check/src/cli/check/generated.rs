@@ -66,6 +66,10 @@ impl CheckArgs {
     }
 
     pub(super) fn search(&self, setup: &TargetSetup) -> Search {
+        self.search_on_clock(!setup.description.movable_clock)
+    }
+
+    pub(super) fn search_on_clock(&self, has_real_clock: bool) -> Search {
         let allows_long_waits = self.max_wait.is_some() || self.aws.aws;
         let waits_s = if allows_long_waits {
             LONG_REAL_WAITS_S
@@ -73,13 +77,16 @@ impl CheckArgs {
             REAL_WAITS_S
         };
         let wait_s_max = waits_s.min(self.wait_s_max()) as i64;
-        let has_real_clock = !setup.description.movable_clock;
-        Search::new(self.seed.unwrap_or(0), has_real_clock.then_some(wait_s_max))
+        let seed = self.seed.unwrap_or(0);
+        match self.aws.aws {
+            true => Search::on_aws(seed, wait_s_max),
+            false => Search::new(seed, has_real_clock.then_some(wait_s_max)),
+        }
     }
 }
 
 impl Generation<'_> {
-    /// The results of the `cases`, and of the programs that `run` runs. These come after the cases, unless both have to wait in real time.
+    /// The results of the `cases`, and of the histories that `run` runs. These come after the cases, unless both have to wait in real time.
     pub async fn results(
         &self,
         cases: impl Future<Output = Result<Vec<CaseResult>, TargetLost>>,

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use lookback_account::cost::Estimate;
-use lookback_cases::aws::plan::estimate_cases;
+use lookback_cases::aws::plan::estimate_batches;
 use lookback_cases::case::Case;
+use lookback_cases::case::rates::sends_load;
 use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::expectations::Criteria;
 use lookback_cases::expectations::standing::Rules;
@@ -103,18 +104,33 @@ impl CheckArgs {
     pub(super) async fn estimate_cost(
         &self,
         corpus: &Corpus,
+        selection: &Selection,
         selected: &[&Case],
     ) -> Result<(String, Estimate), CommandError> {
         let unsupported = UnsupportedCapabilities::declare_among(&self.lacks, &corpus.ids())
             .map_err(CommandError)?;
-        let cases = selected
-            .iter()
-            .copied()
-            .filter(|case| self.resume.is_some() || case.waits_s() <= self.wait_s_max());
-        let estimate = estimate_cases(cases, unsupported).await;
-        let estimate = estimate.map_err(|error| CommandError(error.to_string()))?;
-        estimate.end_batch(self.job_count(false));
-        Ok((counted(selected.len(), "case"), estimate))
+        let can_run = |case: &&Case| {
+            !case.needs.contains(&Need::MovableClock)
+                && (self.resume.is_some() || case.waits_s() <= self.wait_s_max())
+        };
+        let cases = Vec::from_iter(selected.iter().copied().filter(can_run));
+        let mut name = counted(cases.len(), "case");
+        let mut generated = <[Vec<Case>; 2]>::default();
+        if super::generated::are_drawn(selection, corpus) {
+            generated = self.search_on_clock(true).batches_on_aws();
+            let count: usize = generated.iter().map(Vec::len).sum();
+            name += &format!(" and {}", counted(count, "generated program"));
+        }
+        let [patterns, histories] = &generated;
+        let (loads, mut others): (Vec<&Case>, Vec<_>) = cases.iter().partition(|it| sends_load(it));
+        others.extend(histories);
+        let alone = loads.into_iter().chain(patterns).map(|it| vec![it]);
+        let batches = Vec::from_iter(alone.chain([others]));
+        let estimate = estimate_batches(&batches, self.job_count(false), unsupported).await;
+        Ok((
+            name,
+            estimate.map_err(|error| CommandError(error.to_string()))?,
+        ))
     }
 
     /// Connects to the service that the options name, or starts the reference model if they name none.

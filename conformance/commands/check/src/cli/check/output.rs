@@ -241,7 +241,8 @@ impl<'a> RequestedReports<'a> {
         corpus: &Corpus,
         comparison: Option<&Comparison>,
     ) -> Result<(), CommandError> {
-        if let Some(path) = &self.args.json {
+        let spare = self.args.spare_report();
+        if let Some(path) = self.args.json.as_ref().or(spare.as_ref()) {
             let location = self.location.as_ref();
             let region = location.map(|it| it.region.as_str());
             let account = location.and_then(|it| it.account.as_deref());

@@ -130,7 +130,7 @@ fn rank(finding: &Finding) -> u8 {
 }
 
 /// What the note of a finding's step says about it.
-fn meaning<'c>(case: &'c Case, finding: &Finding) -> Option<&'c str> {
+pub fn meaning<'c>(case: &'c Case, finding: &Finding) -> Option<&'c str> {
     let step = case.steps.get(finding.step.index?)?;
     step.note()?.strip_prefix(OTHERWISE)
 }
@@ -189,7 +189,10 @@ pub fn reason(
     }
 }
 
-fn throttle(finding: &Finding) -> String {
+pub fn throttle(finding: &Finding) -> String {
+    if let Some(Insight::Generated(summary)) = &finding.insight {
+        return summary.clone();
+    }
     let operation = finding.operation();
     if finding.step.position == StepId::BESIDE_OTHER_OPERATIONS {
         return format!("{operation} shares its limit with other operations");

@@ -16,7 +16,7 @@ use lookback_cases::program::GENERATED;
 use lookback_cases::{story, words};
 
 use super::shrunk::{self, Shrunk};
-use super::{Answer, PromiseRow, breach, other_defect};
+use super::{Answer, PromiseRow, breach, other_defect, rates};
 use crate::check::Promise;
 use crate::check::promises::generated::Generated;
 use crate::check::promises::{damage, search};
@@ -48,6 +48,20 @@ pub fn add(rows: &mut [PromiseRow], corpus: &Corpus, report: &Report, shrunk: &[
     {
         let case = corpus.cases.iter().find(|it| it.id == run.id);
         programs.extend(case.map(|case| Ran { case, run }));
+    }
+    let mut of_rates = Vec::new();
+    programs.retain(|&Ran { case, run }| match Generated::of_id(&case.id) {
+        Some(Generated::Rates(plan)) => {
+            of_rates.push((plan.kind, case, run));
+            false
+        }
+        _ => true,
+    });
+    of_rates.sort_by_key(|it| it.0);
+    for (row, promise) in rows.iter_mut().zip(Promise::all()) {
+        if promise.path.is_none() && row.is_open() {
+            rates::add(row, &of_rates);
+        }
     }
     add_damage(rows, &programs, shrunk);
     let all = Vec::from_iter(programs.iter().copied().flat_map(Recoveries::of));
@@ -129,11 +143,7 @@ fn add_gaps(row: &mut PromiseRow, all: &[&Recoveries<'_>], programs: &[Ran<'_>])
             row.overrule(Answer::NotJudged, why, Some(&case.id));
         }
         _ if row.answer != Answer::Kept => {}
-        _ if planned_count == 0 => {
-            let why = "its cases pass, but no generated program has tried to break it";
-            row.overrule(Answer::NotJudged, why.to_owned(), None);
-            row.is_partly_kept = true;
-        }
+        _ if planned_count == 0 => row.overrule_as_untried(),
         _ => {
             row.left_out.extend(left_out_features(programs));
             row.seen.extend(programs.iter().filter_map(harmful_defect));

@@ -17,17 +17,20 @@ mod moment;
 mod sender;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use lookback_client::pace::per_second;
 use lookback_client::{Description, Request};
+use tokio::sync::{OwnedRwLockReadGuard, OwnedRwLockWriteGuard, RwLock};
 
 use super::env::Env;
 use crate::case::rates::QUIET_S;
 use crate::finding::{Finding, Got, Place, Wanted};
 use crate::journal::Stop;
 use crate::program::Program;
-use crate::run::{Answer, Options, Shared};
+use crate::run::{Answer, Options, Shared, Slot};
 use crate::sync::lock;
 use crate::verdict::Throttles;
 use moment::Moment;
@@ -46,6 +49,7 @@ const RATE_CLAUSES: [(&str, &str); 7] = [
 const CAPACITY_CLAUSES: [&str; 3] = ["BACKUP-CREATE-009", "RESTORE-031", "EXPORT-FULL-011"];
 /// The pause after the calls of a second, in seconds. It is a little longer than that, for services with a coarse clock.
 const PAUSE_S: f64 = 1.1;
+const TURN_POLL: Duration = Duration::from_millis(200);
 
 /// The throttles of a run, and the cases that need a paced run because of them.
 #[derive(Debug, Default)]
@@ -55,6 +59,14 @@ pub(crate) struct ThrottledCases {
     /// Those whose next run is their second one.
     pub paced: BTreeSet<String>,
     seen: Throttles,
+    /// Each running program has it for reading, and a paced one for writing. Several engines may run programs on one service.
+    turns: Arc<RwLock<()>>,
+}
+
+/// The permission of a program to use the service, beside others or alone.
+pub(crate) struct Turn {
+    _shared: Option<OwnedRwLockReadGuard<()>>,
+    _alone: Option<OwnedRwLockWriteGuard<()>>,
 }
 
 /// Judges the throttles of one case, and paces its calls in a paced run.
@@ -98,6 +110,28 @@ impl Shared {
     /// The number of throttles that the steps of cases did not expect.
     pub fn throttles(&self) -> usize {
         self.throttles.load(Ordering::Relaxed)
+    }
+
+    /// Waits until a program may begin. A paced one waits for all others to end, without keeping any from beginning.
+    pub(crate) async fn take_turn(&self, id: &str, slot: &Slot) -> Turn {
+        let turns = lock(&self.throttled_cases).turns.clone();
+        let is_paced = self.is_paced(id);
+        loop {
+            let (shared, alone) = match is_paced {
+                true => (None, turns.clone().try_write_owned().ok()),
+                false => (turns.clone().try_read_owned().ok(), None),
+            };
+            if shared.is_some() || alone.is_some() {
+                slot.acquire().await;
+                return Turn {
+                    _shared: shared,
+                    _alone: alone,
+                };
+            }
+            // Those that it waits for may need its slot.
+            slot.release();
+            tokio::time::sleep(TURN_POLL).await;
+        }
     }
 
     /// Whether this is the second run of a throttled case.

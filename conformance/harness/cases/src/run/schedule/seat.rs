@@ -49,6 +49,7 @@ pub async fn judge_in<'a>(
         journal: &journal,
         instance: seat.instance,
     };
+    let _turn = options.shared.take_turn(&program.id, seat.slot).await;
     let result = omission::run(env, number).await;
     lock(&options.shared.current_steps).remove(&program.id);
     (

@@ -1,8 +1,10 @@
 //! An AWS account for a whole run: the server with the recorded delays and throttles, behind the gateway on loopback.
 //!
 //! The command runs in this process, on a runtime whose time is virtual. That time stands still while a request crosses the
-//! sockets, and the server's clock is moved to it before.
+//! sockets, and the server's clock is moved to it before. The network has one outage, and the first CreateTable is throttled.
 
+use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -10,7 +12,7 @@ use lookback_account::cost::Estimate;
 use lookback_client::clock::{self, MovableClock};
 use lookback_client::s3::S3Error;
 use lookback_client::wrapper::{Pending, S3Reply, S3Request, Wrapper};
-use lookback_client::{RawAnswer, Request, Target};
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_reference_server::server::clock::ClockKind;
 use serde_json::json;
 use tokio::runtime::Handle;
@@ -87,16 +89,28 @@ pub struct InVirtualTime {
     clock: MovableClock,
     /// When the server's clock was last moved, and to which time.
     moved: Mutex<(Instant, f64)>,
+    /// When no connection can be made.
+    outage: Range<Instant>,
+    has_throttled: AtomicBool,
 }
 
 impl InVirtualTime {
     /// What the calls cost is added to `bill`.
-    pub fn new(gateway: &Gateway, clock: MovableClock, sockets: Handle, bill: &Estimate) -> Self {
+    pub fn new(
+        gateway: &Gateway,
+        clock: MovableClock,
+        sockets: Handle,
+        bill: &Estimate,
+        outage_s: Range<u64>,
+    ) -> Self {
+        let after = |seconds| Instant::now() + Duration::from_secs(seconds);
         let this = Self {
             client: bill.meter(gateway.client(&gateway.url)),
             sockets,
             clock,
             moved: Mutex::new((Instant::now(), 0.0)),
+            outage: after(outage_s.start)..after(outage_s.end),
+            has_throttled: AtomicBool::new(false),
         };
         this.moved.lock().unwrap().1 = this.at_once(this.clock.now()).unwrap();
         this
@@ -108,8 +122,14 @@ impl InVirtualTime {
         futures::executor::block_on(tokio::task::unconstrained(work))
     }
 
-    async fn remotely<T>(&self, work: impl Future<Output = T>) -> T {
+    async fn remotely<T, E: From<Unreachable>>(
+        &self,
+        work: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, E> {
         tokio::time::sleep(HALF_LATENCY).await;
+        if self.outage.contains(&Instant::now()) {
+            return Err(Unreachable::Refused("the network is down".to_owned()).into());
+        }
         {
             let (now, mut moved) = (Instant::now(), self.moved.lock().unwrap());
             if now > moved.0 {
@@ -129,6 +149,14 @@ impl Wrapper for InVirtualTime {
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> Pending<'a, RawAnswer> {
+        if request.operation == "CreateTable" && !self.has_throttled.swap(true, Ordering::Relaxed) {
+            let error = json!({ "__type": "ThrottlingException", "message": "Rate exceeded" });
+            return Box::pin(std::future::ready(Ok(RawAnswer {
+                status: 400,
+                body: error.to_string().into_bytes(),
+                ..RawAnswer::default()
+            })));
+        }
         Box::pin(self.remotely(async { self.client.call(request).await }))
     }
 

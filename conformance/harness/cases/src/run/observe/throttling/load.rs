@@ -104,6 +104,11 @@ impl PatternSender<'_, '_> {
             }
         }
         match &pattern.name {
+            // The restores of a pattern are all rejected, so they fill no quota.
+            _ if throttle.operation == "RestoreTableFromBackup" && throttle.is_of_quota() => {
+                let summary = "RestoreTableFromBackup fails with LimitExceededException after many restores have ended or were rejected";
+                throttle.summary = Some(summary.to_owned());
+            }
             Some(name) => throttle.summary = Some(summary(&throttle, name, is_lasting)),
             None if throttle.is_within_rate => {
                 let is_shared = self.is_shared(pattern, &throttle.operation).await;
@@ -223,7 +228,7 @@ fn summary(throttle: &Throttle, name: &str, is_lasting: bool) -> String {
         None => format!("is throttled below {rate} calls a second"),
     };
     let end = if is_lasting {
-        ", and a pause does not help"
+        ", and still after a pause"
     } else {
         ""
     };

@@ -28,6 +28,8 @@ const OVERLOAD_CALLS_MIN: usize = 25;
 /// How long the deletion of the backups waits for those that are still being created, in seconds.
 const CREATING_S_MAX: f64 = 1800.0;
 
+const QUOTA_ERROR: &str = "LimitExceededException";
+
 /// A call that was rejected for a limit.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Throttle {
@@ -48,6 +50,10 @@ pub(super) struct Throttle {
 }
 
 impl Throttle {
+    pub fn is_of_quota(&self) -> bool {
+        self.error.as_deref() == Some(QUOTA_ERROR)
+    }
+
     fn of(calls: &SameCalls, answer: &Answer) -> Self {
         let error = answer.error().unwrap_or("a server error");
         Self {
@@ -100,7 +106,7 @@ pub(super) fn most_telling(throttles: impl IntoIterator<Item = Throttle>) -> Opt
 }
 
 fn is_limit(answer: &Answer) -> bool {
-    is_rate_error(answer) || answer.error() == Some("LimitExceededException")
+    is_rate_error(answer) || answer.error() == Some(QUOTA_ERROR)
 }
 
 /// The room that the latest calls of one operation take: each until so many seconds after its response. The newest is first.
