@@ -56,6 +56,8 @@ pub enum Feature {
     Tags,
     /// A protected table cannot be deleted.
     ProtectedTables,
+    /// CreateBackup and DeleteTable may name a table by its ARN too.
+    ArnsOfWholeTables,
 }
 
 /// One line of [`FEATURES`].
@@ -140,6 +142,7 @@ impl Feature {
             Self::RecentRestores => "restores to a recent time",
             Self::InitialSettings => "optional settings of new tables",
             Self::Tags => "tags",
+            Self::ArnsOfWholeTables => "ARNs in CreateBackup and DeleteTable",
             Self::ProtectedTables => "deletion protection",
             _ => {
                 let row = FEATURES.iter().find(|row| row.feature == self);

@@ -10,12 +10,15 @@ use crate::apply::PlannedFault;
 use crate::late_copies::remove_harmful_disconnects;
 use crate::operation::{Name, Operation};
 use crate::state::MachineState;
-use crate::step::{call_by_name, status, variable};
+use crate::step::{call_by_name, full_name, status, variable};
 use crate::{Feature, Origin, Path, Script, precondition};
 
 /// What each step adds to the upper bound of the elapsed time. A single request may take longer, as long as the sum holds. A step that
 /// waits, or that polls for a job, adds that time separately.
 const REQUEST_S: i64 = 5;
+
+/// One in about so many requests of [`Machine::name_or_arn`] gets the ARN.
+const ARN_INTERVAL: usize = 5;
 
 /// What a program is written for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -206,6 +209,16 @@ impl Machine {
     /// The variable with the ARN of a table that exists.
     pub fn arn(&self, name: Name) -> String {
         variable("arn", self.state.position(name))
+    }
+
+    /// How a CreateBackup or a DeleteTable names its table: now and then by its ARN, if the service accepts that.
+    pub fn name_or_arn(&mut self, name: Name) -> String {
+        let may_use_arn = self.has(Feature::ArnsOfWholeTables);
+        if may_use_arn && (self.is_probe() || self.next_number().is_multiple_of(ARN_INTERVAL)) {
+            self.arn(name)
+        } else {
+            full_name(name)
+        }
     }
 
     /// Makes the runner provide the bucket of exports and imports.

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::operation::{Name, Number, Writers};
 use crate::state::backups::{Backup, BackupKind};
 use crate::state::jobs::StartedJob;
-use crate::step::{body, call, full_name, variable, variable_name};
+use crate::step::{body, call, variable, variable_name};
 use crate::time::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, POLL_S_MAX};
 use crate::{Api, Known, Machine, Path};
 
@@ -70,7 +70,7 @@ impl Machine {
 
         // The runner expands this template to a name that is the same for equal numbers, and that no other case uses.
         let backup_name = format!("${{unique:nightly:{}}}", number / BACKUPS_PER_NAME);
-        let input = json!({ "TableName": full_name(name), "BackupName": backup_name });
+        let input = json!({ "TableName": self.name_or_arn(name), "BackupName": backup_name });
         let request = call(Api::CreateBackup, input)
             .bind(variable_name("backup", number), "/BackupDetails/BackupArn");
         let request = self.retried_while_busy(request);

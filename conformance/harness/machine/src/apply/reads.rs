@@ -20,8 +20,9 @@ use crate::{Api, Item, Known, Machine, Path};
 
 /// One in so many reads by key is a Query, and the others are GetItem.
 const QUERY_INTERVAL: usize = 3;
-/// An ordinary program reads the indexes of one in so many tables that it compares.
+/// An ordinary program reads the indexes of one in so many tables that it compares, and of each that is not small.
 const ORDINARY_INDEX_INTERVAL: usize = 3;
+const SMALL_ITEM_COUNT_MAX: usize = 100;
 
 /// A step that compares items with the expected ones.
 pub(crate) struct ItemsCheck {
@@ -108,9 +109,10 @@ impl Machine {
             step: scan(table, None, expected),
             may_be_empty: contents.has_no_certain_item(),
         });
+        let is_large = contents.certain_items().nth(SMALL_ITEM_COUNT_MAX).is_some();
         if !self.is_ordinary() {
             self.read_by_key(table, definition, contents);
-        } else if self.next_number().is_multiple_of(ORDINARY_INDEX_INTERVAL) {
+        } else if self.next_number().is_multiple_of(ORDINARY_INDEX_INTERVAL) || is_large {
             // What a restored index lacks is lost to the application that reads through it.
             self.origin.is_needed_for_recovery = self.origin.path.is_some();
             self.origin.compares_items = self.origin.is_needed_for_recovery;

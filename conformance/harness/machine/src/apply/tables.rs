@@ -62,8 +62,8 @@ impl Machine {
 
     /// Deletes a table, waits until it is gone, and finds its SYSTEM backup if it leaves one. A protected table must reject the request.
     pub fn delete_table(&mut self, name: Name, writers: Option<&Writers>) {
+        let mut request = call_on_table(Api::DeleteTable, &self.name_or_arn(name));
         let table = self.state.existing(name);
-        let mut request = call_on_table(Api::DeleteTable, &full_name(name));
         if table.is_protected() {
             self.send_rejected(request, "protected table", "TABLE-014");
             return;

@@ -128,6 +128,7 @@ impl OrdinaryPlan {
         ];
         let used = Feature::all().filter(move |feature| !unused.contains(feature));
         used.chain(Feature::OF_SETTINGS)
+            .chain([Feature::ArnsOfWholeTables])
     }
 
     /// Draws the program. It depends on nothing but the plan. It has no steps if the plan leaves it nothing to do.

@@ -108,6 +108,12 @@ pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
             DeleteTable(TABLE),
             Configure(TABLE, Setting::ToggleProtection),
         ]),
+        Feature::ArnsOfWholeTables => vec![
+            create_table(),
+            CreateBackup(TABLE),
+            Await,
+            DeleteTable(TABLE),
+        ],
         Feature::TimeToLive => expiry_of_one_item(),
     }
 }

@@ -123,11 +123,14 @@ fn recoveries(script: &Script) -> Vec<Recovery> {
         }
         let captured = defined[variable];
         let arn = input.text("TableArn").or(input.text("SourceTableArn"));
-        let name: &Value = match (path, arn) {
+        let mut name: &Value = match (path, arn) {
             (Path::Backup | Path::SystemBackup, _) => table_of(captured),
             (_, Some(arn)) => table_of(defined[arn]),
             (_, None) => input.at("SourceTableName"),
         };
+        if let Some(&described) = name.as_str().and_then(|arn| defined.get(arn)) {
+            name = table_of(described);
+        }
         // A program reads the ARN of each table as soon as that exists.
         let arns = defined.iter().filter(|(it, _)| it.starts_with("${arn"));
         let of_name = arns.filter(|&(_, &at)| at < captured && table_of(at) == name);

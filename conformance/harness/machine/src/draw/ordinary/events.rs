@@ -6,7 +6,7 @@ use lookback_cases::json::Json;
 
 use super::captures::Capture;
 use crate::attribute::{Scalar, with_attributes};
-use crate::definition::{CAPACITY_UNITS, GLOBAL_INDEXES};
+use crate::definition::{CAPACITY_UNITS, Definition, GLOBAL_INDEXES};
 use crate::draw::settings::STREAM_VIEWS;
 use crate::draw::{Draw, Generator, everyday};
 use crate::operation::Operation::{
@@ -16,11 +16,15 @@ use crate::operation::{ExportScope, Lookup, Name, Number, Overrides, RestoreSour
 use crate::random::Random;
 use crate::state::expiry::{EXPIRES, Spelling};
 use crate::time::{BAND_S, DAY_S, INSTANT_S};
-use crate::write::ItemAction;
+use crate::write::{ItemAction, ItemWrite, Route};
 use crate::{Feature, Item};
 
 /// A time to live that no program reaches.
 const DISTANT_EXPIRY_S: i64 = 3_000 * DAY_S;
+
+const GROWN_ITEM_COUNT: u64 = 105;
+/// More changes than a batch may have.
+const LARGE_TRANSACTION_SIZE: usize = 30;
 
 #[derive(Clone, Copy)]
 pub(super) struct Event {
@@ -39,7 +43,7 @@ const fn with(feature: Feature, draw: Generator) -> Event {
 }
 
 #[rustfmt::skip]
-pub(super) const EVENTS: [Event; 41] = [
+pub(super) const EVENTS: [Event; 44] = [
     // Settings of the table.
     with(Feature::Streams, Draw::toggle_stream),
     with(Feature::IndexChanges, Draw::add_global_index),
@@ -55,7 +59,8 @@ pub(super) const EVENTS: [Event; 41] = [
     // Its recovery window.
     always(Draw::turn_recovery_on),
     always(Draw::turn_recovery_off_and_on),
-    with(Feature::RecoveryPeriods, Draw::shorten_period),
+    with(Feature::RecoveryPeriods, Draw::set_same_period),
+    with(Feature::RecoveryPeriods, Draw::shorten_period_and_use_it),
     with(Feature::RecoveryPeriods, Draw::shorten_and_lengthen_period),
     with(Feature::RecoveryPeriods, Draw::outgrow_and_lengthen_period),
     always(Draw::recover_both_reported_ends),
@@ -65,6 +70,7 @@ pub(super) const EVENTS: [Event; 41] = [
     // Its items.
     always(Draw::put_every_value),
     always(Draw::empty_table),
+    always(Draw::grow_and_shrink),
     always(Draw::race_on_new_item),
     // Backups and other jobs.
     with(Feature::Backups, |draw, table| draw.delete_backup_at(table, Place::Oldest)),
@@ -77,6 +83,7 @@ pub(super) const EVENTS: [Event; 41] = [
     with(Feature::Overrides, Draw::restore_with_overrides),
     with(Feature::Exports, |draw, table| draw.apply(StrayExport(table))),
     with(Feature::Exports, Draw::export_daily_with_one_token),
+    with(Feature::Exports, Draw::export_minutes_apart),
     // Other tables.
     with(Feature::Backups, |draw, table| draw.use_and_delete_copy(table, Copied::Backup)),
     with(Feature::PointInTime, |draw, table| draw.use_and_delete_copy(table, Copied::Instant)),
@@ -223,6 +230,9 @@ impl Draw {
     }
 
     fn change_table_field(&mut self, table: Name, field: &str) {
+        if field == "OnDemandThroughput" && self.is_provisioned(table) {
+            self.change_billing_mode(table);
+        }
         // That feature shows that the service has UpdateTable at all. It may still reject this field.
         if !self.has(Feature::CapacityChanges) {
             return;
@@ -309,6 +319,33 @@ impl Draw {
         self.send_batches(table, &deletions);
         self.capture_and_recover(table);
         self.stock(table, keys.len());
+    }
+
+    /// Adds more items than a small page holds, and deletes them again, some in one large transaction.
+    fn grow_and_shrink(&mut self, table: Name) {
+        // A provisioned table would throttle these writes.
+        let Some(schema) = self
+            .schema_of(table)
+            .filter(|_| !self.is_provisioned(table))
+        else {
+            return;
+        };
+        let items = self.numbered_items(&schema, GROWN_ITEM_COUNT, GROWN_ITEM_COUNT);
+        let keys = items
+            .iter()
+            .filter_map(|item| Definition::of(&schema).key(item));
+        let mut deletions: Vec<ItemAction> = keys.map(ItemAction::Delete).collect();
+        self.put_all(table, items);
+        self.capture_and_recover(table);
+        if self.has(Feature::Transactions) {
+            let changes = deletions.drain(..LARGE_TRANSACTION_SIZE);
+            self.apply(Operation::Write(ItemWrite::new(
+                Route::TRANSACTION,
+                table,
+                changes,
+            )));
+        }
+        self.send_batches(table, &deletions);
     }
 
     fn race_on_new_item(&mut self, table: Name) {
@@ -423,6 +460,19 @@ impl Draw {
         for number in latest.into_iter().flatten() {
             let listing = self.any_listing();
             self.apply_all([listing, Lookup::Describe].map(|it| LookForBackup(number, it)));
+        }
+    }
+
+    /// Sends the same export twice with a write in between, as soon as the second is certain to hold that write.
+    fn export_minutes_apart(&mut self, table: Name) {
+        let Some(export) = self.export_of(table, ExportScope::Present) else {
+            return;
+        };
+        for _ in 0..2 {
+            self.write_any_kind(table);
+            if self.try_apply(Wait(BAND_S)) {
+                self.apply_all([export.clone(), Wait(BAND_S)]);
+            }
         }
     }
 

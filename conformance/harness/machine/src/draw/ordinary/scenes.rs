@@ -65,7 +65,7 @@ impl Draw {
         table
     }
 
-    fn put_all(&mut self, table: Name, items: Vec<Item>) {
+    pub(super) fn put_all(&mut self, table: Name, items: Vec<Item>) {
         let puts: Vec<ItemAction> = items.into_iter().map(ItemAction::Put).collect();
         self.send_batches(table, &puts);
     }

@@ -51,8 +51,20 @@ impl Draw {
         self.recover_reported_end(table, WindowEnd::Earliest);
     }
 
+    /// Names the period that the table has already, as a deployment tool does.
+    pub(super) fn set_same_period(&mut self, table: Name) {
+        if let Some(days) = self.state().window(table).map(|window| window.period_days) {
+            self.set_recovery_period(table, days);
+        }
+    }
+
+    pub(super) fn shorten_period_and_use_it(&mut self, table: Name) {
+        self.shorten_period(table);
+        self.recover_just_inside_window(table);
+    }
+
     /// Gives a table some days of history, and then a period that cuts it in two.
-    pub(super) fn shorten_period(&mut self, table: Name) {
+    fn shorten_period(&mut self, table: Name) {
         if self.state().window(table).is_none() {
             return;
         }
