@@ -45,6 +45,8 @@ pub struct Program {
     /// Whether every field of its recoveries is [compared](crate::fields) with the reference model's, if the run asks for that.
     /// `explore` sets this in the programs that it draws. No file has it: a saved case checks its field in a step of its own.
     pub compares_fields: bool,
+    /// Whether the shrinker has made it from a generated program. No file has that.
+    pub is_shrunk: bool,
     pub circumstances: Circumstances,
 }
 

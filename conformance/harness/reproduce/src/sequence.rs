@@ -232,6 +232,7 @@ impl Sequence {
             id: ID.to_owned(),
             clauses: Vec::from_iter(clause.map(str::to_owned)),
             needs,
+            is_shrunk: !self.is_handwritten,
             buckets: self.used_buckets().into_iter().cloned().collect(),
             steps: self
                 .iter()

@@ -30,6 +30,8 @@ use crate::story::{Earlier, EarlierCause, Last, StoryCalls, StoryItem, StoryWrit
 const FINDINGS_MAX: usize = 12;
 /// If at most this many changes precede the failing call, all count as relevant, even those of other tables.
 const UNFILTERED_CHANGES_MAX: usize = 5;
+/// The same for a shrunk program. Its failure needs what is left, even a call that seems to have nothing to do with it.
+const UNFILTERED_SHRUNK_CHANGES_MAX: usize = 14;
 /// A wrong field of a response depends on the items that were written if its JSON pointer contains one of these, as `/ItemCount` does.
 const FIELDS_THAT_DEPEND_ON_ITEMS: [&str; 3] = ["Count", "Size", "/ImportStatus"];
 
@@ -37,6 +39,10 @@ impl Journal {
     /// Attaches events to the first findings. Event times count only the case's own waits, so they are the same in every run.
     pub fn attach_events(&self, program: &Program, findings: &mut [Finding]) {
         let timeline = LazyCell::new(|| Timeline::of(self, program));
+        let unfiltered_max = match program.is_shrunk {
+            true => UNFILTERED_SHRUNK_CHANGES_MAX,
+            false => UNFILTERED_CHANGES_MAX,
+        };
         let mut previous_step = StepId::default();
         let mut quoted_request = None;
         // A finding without a tier is no defect. It only says that something was not checked.
@@ -47,7 +53,12 @@ impl Journal {
                 previous_step = finding.step.clone();
                 quoted_request.clone_from(&finding.request);
             }
-            let told = told_of(&timeline, finding, quoted_request.as_deref());
+            let told = told_of(
+                &timeline,
+                finding,
+                quoted_request.as_deref(),
+                unfiltered_max,
+            );
             finding.told = told.map(Into::into);
         }
     }
@@ -58,6 +69,7 @@ fn told_of(
     timeline: &Timeline<'_>,
     finding: &Finding,
     quoted_request: Option<&str>,
+    unfiltered_max: usize,
 ) -> Option<Told> {
     let position = position_of_failing_call(&timeline.entries, finding, quoted_request)?;
     // If a table is missing because its creation was rejected, the story ends with that rejection instead.
@@ -67,9 +79,9 @@ fn told_of(
     let (failing, later) = from_failing.split_first()?;
     let changes: Vec<&TimelineEntry<'_>> =
         earlier.iter().filter(|entry| is_change(entry)).collect();
-    let relevance = match changes.len() {
-        ..=UNFILTERED_CHANGES_MAX => None,
-        _ => Relevance::of(failing, &changes),
+    let relevance = match changes.len() > unfiltered_max {
+        true => Relevance::of(failing, &changes),
+        false => None,
     };
     // Of a rejected BatchWriteItem, show only the write that has caused the rejection.
     let split = SplitBatch::of(failing, later);

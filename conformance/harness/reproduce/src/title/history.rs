@@ -224,13 +224,17 @@ impl Reproduction {
         changes.any(|it| Trigger::all_of(it.input()).contains(&Trigger::Arn))
     }
 
-    /// The time that its waits let pass, unless the tolerances of a recovery explain that.
+    /// The time that it needs to pass. Waits are shrunk last, and short ones may only serve the tolerances of its recoveries.
     fn elapsed_time(&self) -> Option<String> {
+        let has_long_wait = self.sequence.any(|it| it.wait_length_s() >= HOUR_S);
+        if !self.is_minimal || !has_long_wait {
+            return None;
+        }
         let waits_s = self.sequence.waits_s();
-        let (unit_s, unit) = match waits_s {
-            DAY_S.. => (DAY_S, "day"),
-            HOUR_S.. => (HOUR_S, "hour"),
-            _ => return None,
+        let (unit_s, unit) = if waits_s >= DAY_S {
+            (DAY_S, "day")
+        } else {
+            (HOUR_S, "hour")
         };
         Some(format!(
             "after {}",
