@@ -89,10 +89,7 @@ const CELLS: [(&str, &str); 8] = [
         "backup-IndexIsLost-GlobalSecondaryIndexes",
         "the restored table lacks an index",
     ),
-    (
-        "backup-truncated-to-one-megabyte",
-        "items of a table of over 1 MB are lost",
-    ),
+    ("backup-truncated-to-one-megabyte", "large items are lost"),
 ];
 
 /// The further rows that a defect affects, because their paths share the operation that has it.

@@ -18,6 +18,7 @@ mod formats;
 mod generated;
 mod rates;
 mod shrunk;
+mod sparing;
 
 use std::collections::BTreeSet;
 
@@ -41,6 +42,7 @@ use breach::Breach;
 pub(crate) use formats::junit_tests;
 pub use formats::{MARKS, markdown, section, text};
 pub use shrunk::Shrunk;
+pub(crate) use sparing::TableOfPromises;
 
 /// The name of the profile.
 pub const PROFILE: &str = "promises";
@@ -99,6 +101,9 @@ pub struct PromiseRow {
     /// The finding of `case` that has broken it.
     #[serde(skip)]
     pub breach: Option<Box<Finding>>,
+    /// Whether only shrinking can tell what that failure needs.
+    #[serde(skip)]
+    pub is_vague: bool,
     /// That failure after shrinking.
     #[serde(skip)]
     story: Option<Story>,
@@ -133,6 +138,7 @@ impl PromiseRow {
             seen: Vec::new(),
             is_partly_kept: false,
             breach: None,
+            is_vague: false,
             story: None,
         }
     }
@@ -226,7 +232,11 @@ pub fn rows(corpus: &Corpus, report: &Report) -> Vec<PromiseRow> {
 
 fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRow {
     let (mut counted, mut left_out) = (Vec::new(), Vec::new());
-    for sampled in &promise.sample {
+    let is_long = |it: &Sampled| case_of(corpus, it).is_some_and(Case::is_long_history);
+    let mut sample = Vec::from_iter(&promise.sample);
+    // A short case tells a failure best.
+    sample.sort_by_key(|it| is_long(it));
+    for sampled in sample {
         match shown(corpus, report, promise, sampled) {
             shown if sampled.is_optional && shown.has_not_run() => {
                 left_out.push(sampled.about.clone())
@@ -250,10 +260,11 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     });
     let has_kept_part = counted.iter().any(|(_, shown)| *shown == PromiseSign::Kept);
     let deciding = counted.into_iter().min_by_key(|(_, shown)| shown.rank());
-    let mut breach = None;
+    let (mut breach, mut is_vague) = (None, false);
     let (answer, reason, case) = match deciding {
         Some((it, PromiseSign::Broken(how))) => {
             breach = Some(how.finding);
+            is_vague = is_long(it) || (how.is_count && it.when.is_none());
             let words = cause.filter(|_| how.is_count).unwrap_or(how.words);
             (Answer::Broken, Some(words), Some(&*it.case))
         }
@@ -278,6 +289,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
         seen: seen.map(str::to_owned).collect(),
         is_partly_kept: answer == Answer::NotJudged && case.is_none() && has_kept_part,
         breach,
+        is_vague,
         ..PromiseRow::new(promise, answer, reason)
     }
 }
@@ -294,6 +306,10 @@ fn choices(report: &Report, promise: &'static Promise, are_reasons: bool) -> Vec
         }
     });
     choices.collect()
+}
+
+fn case_of<'c>(corpus: &'c Corpus, sampled: &Sampled) -> Option<&'c Case> {
+    corpus.cases.iter().find(|it| it.id == sampled.case)
 }
 
 fn run_of<'r>(report: &'r Report, sampled: &Sampled) -> Option<&'r CaseReport> {
@@ -323,8 +339,7 @@ pub fn add_throttles(rows: &mut [PromiseRow], throttles: &Throttles) {
 }
 
 fn shown(corpus: &Corpus, report: &Report, promise: &Promise, sampled: &Sampled) -> PromiseSign {
-    let case = corpus.cases.iter().find(|it| it.id == sampled.case);
-    let Some((run, case)) = run_of(report, sampled).zip(case) else {
+    let Some((run, case)) = run_of(report, sampled).zip(case_of(corpus, sampled)) else {
         return PromiseSign::LeftOut(format!("nothing has tested {}", sampled.about));
     };
     let findings = run.findings();

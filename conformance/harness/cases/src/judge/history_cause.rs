@@ -42,7 +42,7 @@ pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<Stri
     let large_count = keys.iter().filter(|it| is_large(it)).count();
     let is_cut = are_all(Mismatch::Missing) && (1..LARGE_COUNT).contains(&large_count);
     if is_cut || large_count == keys.len() {
-        return Some(format!("items of a table of over 1 MB are {fate}"));
+        return Some(format!("large items are {fate}"));
     }
     let last_writes: Vec<&HistoryWrite> =
         keys.iter().filter_map(|it| last_write(it, round)).collect();

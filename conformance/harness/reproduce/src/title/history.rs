@@ -88,6 +88,10 @@ impl Reproduction {
     /// The most telling first.
     fn circumstances(&self) -> Vec<String> {
         let mut all = Vec::new();
+        // It keeps what its author has chosen, whether its failure needs that or not.
+        if self.sequence.is_handwritten {
+            return all;
+        }
         all.extend(self.use_of_tables());
         all.extend(self.changes_of_recovery().map(str::to_owned));
         all.extend(self.settings());

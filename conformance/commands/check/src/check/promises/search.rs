@@ -10,6 +10,7 @@ use std::sync::Mutex;
 use lookback_cases::case::Case;
 use lookback_cases::finding::{Findings, RecoveryPath};
 use lookback_cases::run::{CaseResult, TargetLost, Verdict};
+use lookback_cases::verdict::reason::ReasonKind;
 use lookback_machine::{Feature, OrdinaryPlan, RateKind};
 
 use super::damage;
@@ -225,7 +226,11 @@ fn has_row(feature: Feature) -> bool {
 
 /// Whether histories can use a feature. The path of a promise is tried whenever it is offered.
 pub fn works(feature: Feature, probe: &CaseResult) -> bool {
-    let (ending, _) = probe.ending();
+    let (ending, why) = probe.ending();
+    // A time to live can be set, even if the service takes its time to delete items.
+    if why.kind == ReasonKind::TimerNotAwaited {
+        return true;
+    }
     if has_row(feature) {
         return ending != Verdict::Unsupported;
     }

@@ -1,4 +1,4 @@
-//! Shrinks the failures by which long histories have broken promises, so that each row names what its failure needs.
+//! Shrinks the failures that have broken promises, so that each row names what its failure needs.
 
 use lookback_cases::case::Case;
 use lookback_cases::finding::Finding;
@@ -52,14 +52,14 @@ impl CheckCommand<'_> {
         Ok(completion)
     }
 
-    /// The first failure of a long history that decides a row, and is not among those that are `shrunk`.
+    /// The first failure that gives a row a vague reason, and is not among those that are `shrunk`.
     fn next_breach<'r>(&'r self, report: &'r Report, shrunk: &[Shrunk]) -> Option<Deciding<'r>> {
         report.promises.iter().find_map(|row| {
             let (id, breach) = row.case.as_ref().zip(row.breach.as_deref())?;
             let case = self.corpus.cases.iter().find(|it| it.id == *id)?;
             let run = report.cases.iter().find(|it| it.id == *id)?;
             let is_new = shrunk.iter().all(|it| !it.is_of(id, breach));
-            (case.is_long_history() && is_new).then_some(Deciding { case, run, breach })
+            (row.is_vague && is_new).then_some(Deciding { case, run, breach })
         })
     }
 

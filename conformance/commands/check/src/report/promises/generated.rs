@@ -99,6 +99,7 @@ fn add_damage(rows: &mut [PromiseRow], programs: &[Ran<'_>], shrunk: &[Shrunk]) 
             let how = breach::reason(promise, None, program.case, finding);
             row.overrule(Answer::Broken, how.words, Some(&program.case.id));
             row.breach = Some(how.finding);
+            row.is_vague = true;
         }
     }
 }
