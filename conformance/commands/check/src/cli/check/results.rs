@@ -21,7 +21,7 @@ use crate::check::{PathQuestion, Sparing};
 use crate::cli::profile::Profile;
 use crate::cli::progress::Progress;
 use crate::report::paths::TableOfPaths;
-use crate::report::promises;
+use crate::report::promises::{self, TableOfPromises};
 
 /// What running the cases has yielded.
 pub(super) struct Results {
@@ -75,7 +75,17 @@ impl CheckCommand<'_> {
         options.policy.skips_real_timers = self.selection.smoke.is_some();
         options.policy.repeats_unexplained_loss = self.is_first_look();
 
-        let (reruns, table) = (self.rerun_policy(setup), TableOfPaths(self.corpus));
+        let reruns = self.rerun_policy(setup);
+        let (paths, promises) = (TableOfPaths(self.corpus), TableOfPromises(self.corpus));
+        // On a real clock, a case that waited for another would add its own waits to the run.
+        let asks_promises = args.answers_promises(self.selection)
+            && setup.description.movable_clock
+            && args.record.is_none();
+        let question: Option<&dyn PathQuestion> = if asks_promises {
+            Some(&promises)
+        } else {
+            self.is_first_look().then_some(&paths)
+        };
         let started = Instant::now();
         let search = args.search(setup);
         let open_paths = |runs: &[CaseResult]| {
@@ -91,7 +101,7 @@ impl CheckCommand<'_> {
             }),
             reruns,
             sparing: Sparing {
-                question: self.is_first_look().then_some(&table as &dyn PathQuestion),
+                question,
                 replacements: self.replacements(),
             },
         };
