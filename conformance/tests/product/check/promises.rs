@@ -10,12 +10,8 @@ use crate::program::{lookback, program, run_to_end};
 
 #[test]
 fn legal_choices_keep_every_promise() {
-    for choices in [
-        "typical 1",
-        "adversarial 1",
-        "adversarial 2",
-        "adversarial 3",
-    ] {
+    // `.ci/run full` tries fresh seeds.
+    for choices in ["typical 1", "adversarial 2"] {
         let (choices, seed) = choices.split_once(' ').unwrap();
         let line =
             format!("check --profile promises --in-process --choices {choices} --seed {seed}");
