@@ -10,6 +10,7 @@
 //! | has no verdict, by chance | alone | the second result counts |
 //! | has another verdict than expected, but no failure | alone | the second result counts |
 //! | failed unexpectedly | alone at the same time of day, and then beside its company | the [`explanation`] is added to the failure |
+//! | has wrong items that are not expected | in the same way, unless that costs money or bulk data | the same |
 //! | passed, but was saved for a failure that comes and goes | as often as its file says | the first failure counts |
 //! | differs from a known loss only in its size | up to five times | it is expected if the size varies by chance ([`recount`]) |
 //!
@@ -64,6 +65,13 @@ impl RerunPolicy {
         let expectations = self.expectations.as_ref();
         expectations.is_some_and(|it| !it.needs_no_rerun(result))
     }
+
+    /// Whether a result has wrong items whose explanation is not worth its cost. They fail the run whatever it is.
+    fn spares_explanation(&self, program: &Program, result: &CaseResult) -> bool {
+        let expectations = self.expectations.as_ref();
+        let is_costly = !self.repeats_often || program.has_bulk_data();
+        is_costly && expectations.is_some_and(|it| it.has_unexpected_data_loss(result))
+    }
 }
 
 /// Why a program runs again after all first runs have ended, in the order in which that happens.
@@ -115,7 +123,9 @@ impl Engine {
         }
         let met_crash = result.lost_its_connection() || crash::met_broken_service(result);
         // A poll that has met the run's time limit would do so again.
-        let is_questioned = policy.questions(result) && !result.is_cut_short();
+        let is_questioned = policy.questions(result)
+            && !result.is_cut_short()
+            && !policy.spares_explanation(ended.program, result);
         let has_lost_connection = policy.repeats_lost_connections && result.lost_its_connection();
         let is_known_as_flaky = policy.repeats_often && ended.program.circumstances.runs > Some(1);
         Some(match result.verdict {

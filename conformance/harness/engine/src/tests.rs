@@ -31,6 +31,8 @@ struct Service {
     /// The operation that the defect may reject, and the HTTP status of that.
     struck: &'static str,
     status: u16,
+    /// The body of that response.
+    body: Value,
     defect: Defect,
     /// If set, a wait ends only when a second one has begun.
     rendezvous: Option<tokio::sync::Barrier>,
@@ -47,6 +49,7 @@ impl Service {
             operations: Mutex::default(),
             struck: "ListExports",
             status: 400,
+            body: json!({ "__type": "x#ValidationException", "message": "no" }),
             defect: Box::new(defect),
             rendezvous: None,
         }
@@ -80,10 +83,9 @@ impl Wrapper for Service {
             if !is_rejected {
                 return Target::call(&self.model, request).await;
             }
-            let body = json!({ "__type": "x#ValidationException", "message": "no" });
             Ok(RawAnswer {
                 status: self.status,
-                body: body.to_string().into_bytes(),
+                body: self.body.to_string().into_bytes(),
                 ..RawAnswer::default()
             })
         })
@@ -150,6 +152,25 @@ async fn a_failure_that_strikes_once_stands() {
     let service = Service::new(|operations, _| count(operations, "ListExports") == 1);
     let result = check(service, &[&lists_exports()]).await;
     assert_eq!(result.verdict, Verdict::Fail);
+    assert!(result.reason.unwrap().contains("only sometimes"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn wrong_items_that_come_once_stand_and_are_explained() {
+    let service = Service {
+        struck: "Scan",
+        status: 200,
+        body: json!({ "Items": [], "Count": 0, "ScannedCount": 0 }),
+        ..Service::new(|operations, _| count(operations, "Scan") == 1)
+    };
+    let item = json!({ "pk": { "S": "a" } });
+    let steps = json!([
+        { "call": "PutItem", "in": { "TableName": "${t}", "Item": item } },
+        { "items": "${t}", "are": [item] },
+    ]);
+    let file = json!({ "tables": { "t": {} }, "steps": steps });
+    let result = check(service, &[&case("z", file)]).await;
+    assert!(result.has_wrong_items());
     assert!(result.reason.unwrap().contains("only sometimes"));
 }
 

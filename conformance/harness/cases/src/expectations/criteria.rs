@@ -59,15 +59,14 @@ impl Criteria {
         }
     }
 
-    /// Whether a second run could add nothing to a result: it is expected, weak, or shows wrong data.
+    /// Whether a second run could add nothing to a result: it is expected, or weak.
     pub fn needs_no_rerun(&self, run: &CaseResult) -> bool {
         let standing = self.standing_even_if_new(run);
         matches!(standing, Standing::Expected | Standing::Weak)
-            || self.has_unexpected_data_loss(run)
     }
 
     /// Whether a case has lost data in a way that the expectation file does not list.
-    fn has_unexpected_data_loss(&self, run: &CaseResult) -> bool {
+    pub fn has_unexpected_data_loss(&self, run: &CaseResult) -> bool {
         let none = KnownDifferences::default();
         let known = self.rules.known_differences(&run.id).unwrap_or(&none);
         run.failure.iter().any(|it| known.misses_loss_of(it))
@@ -206,24 +205,29 @@ mod tests {
         serde_json::from_value(run).unwrap()
     }
 
-    fn is_rerun(corpus: &Corpus, expectations: Option<Expectations>, run: &StoredResult) -> bool {
+    fn is_new_loss(
+        corpus: &Corpus,
+        expectations: Option<Expectations>,
+        run: &StoredResult,
+    ) -> bool {
         let rules = Rules {
             expectations,
             ..Rules::default()
         };
         let criteria = Criteria::new(corpus, &rules, Tier::Wording);
-        !criteria.needs_no_rerun(&run.into())
+        assert!(!criteria.needs_no_rerun(&run.into()));
+        criteria.has_unexpected_data_loss(&run.into())
     }
 
     #[test]
-    fn server_errors_are_rerun_but_new_wrong_items_are_not() {
+    fn only_wrong_items_that_are_not_listed_are_a_new_loss() {
         let corpus = crate::corpus::shared().unwrap();
         let (server_error, data_loss) = (failed_run(None), failed_run(Some("no items")));
         for file in [None, Some(Expectations::default())] {
-            assert!(is_rerun(corpus, file.clone(), &server_error));
-            assert!(!is_rerun(corpus, file.clone(), &data_loss));
+            assert!(!is_new_loss(corpus, file.clone(), &server_error));
+            assert!(is_new_loss(corpus, file.clone(), &data_loss));
             let failed_scan = failed_run(Some("HTTP 500 InternalServerError: later"));
-            assert!(is_rerun(corpus, file, &failed_scan));
+            assert!(!is_new_loss(corpus, file, &failed_scan));
         }
         // The file lists the wrong items, but not the server error.
         let mut known_failure = data_loss.failure.clone().unwrap();
@@ -234,8 +238,8 @@ mod tests {
         };
         let mut file = Expectations::default();
         file.expect(ID, expected, Some(&(&known_failure).into()));
-        assert!(is_rerun(corpus, Some(file.clone()), &data_loss));
+        assert!(!is_new_loss(corpus, Some(file.clone()), &data_loss));
         let other_loss = failed_run(Some("the item b"));
-        assert!(!is_rerun(corpus, Some(file), &other_loss));
+        assert!(is_new_loss(corpus, Some(file), &other_loss));
     }
 }
