@@ -12,9 +12,10 @@
 //! | an export that has to match a pattern, or an earlier read | none: the live table has to be right | [`indirect`] |
 //! | a table, after a path has had it, or after a wait or a removal | the same table before | [`source`] |
 //!
-//! [`strength`] finds the clause that a finding breaks, and how well that is supported.
+//! [`live`] judges the controls themselves. [`strength`] finds the clause that a finding breaks, and how well that is supported.
 
 pub(crate) mod indirect;
+pub(crate) mod live;
 pub(crate) mod reads;
 pub(crate) mod source;
 pub mod strength;

@@ -19,7 +19,7 @@ pub mod requests;
 pub mod twin;
 pub mod writes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lookback_client::Caller;
@@ -121,6 +121,8 @@ pub struct Transcript {
     pub reads_first: bool,
     /// Whether the case injects faults, which its twins do not get.
     pub has_faults: bool,
+    /// The top-level steps whose calls overlap, so that their writes take effect in any order.
+    pub overlapping_steps: BTreeSet<usize>,
     /// What the release of a replayed recording did not do yet.
     pub omits: Omissions,
     tables: Vec<Table>,

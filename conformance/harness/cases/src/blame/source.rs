@@ -1,7 +1,7 @@
 //! A path must not change the table that it is given, and nothing must change a [bystander](crate::transcript::bystanders).
 //!
 //! It has done so if two readings in a row differ from the one before it got the table, with no write in between.
-//! A single reading can be wrong too: its Scan lacks an item that a lookup by key then finds.
+//! A single wrong reading is a matter of the [live table](super::live).
 
 use std::collections::BTreeMap;
 
@@ -11,16 +11,14 @@ use serde_json::Value;
 
 use super::explains;
 use crate::equality::{are_equal, canonical_item};
-use crate::finding::{
-    Aspect, Blamed, Findings, Insight, Kind, Place, Read, StepId, StepKind, Wanted,
-};
+use crate::finding::{Aspect, Blamed, Findings, Insight, Place, Read, StepId, StepKind, Wanted};
 use crate::judge::generated::{format_brief, mismatch};
 use crate::judge::wrong::{ComparedItems, Wrong};
 use crate::transcript::control::Control;
 use crate::transcript::readings::Lack;
 use crate::transcript::readings::Reading;
 use crate::transcript::writes::KeyEffect;
-use crate::transcript::{State, Transcript, key_of};
+use crate::transcript::{State, Transcript};
 
 /// One time that a path has had a state: the reading before, and the two after.
 struct Handover<'t> {
@@ -144,43 +142,11 @@ fn findings_of(transcript: &Transcript, handover: &Handover<'_>) -> Findings {
     )
 }
 
-/// The findings of the first reading of a live table whose Scan has lacked items that the table had.
-pub fn hidden_items(transcript: &Transcript) -> Option<Findings> {
-    // After a fault, a write may take effect between the Scan and the lookups.
-    if transcript.has_faults {
-        return None;
-    }
-    let mut live_tables = transcript.tables();
-    live_tables.find_map(|(latest, table)| {
-        if table.source.is_some() || table.is_volatile {
-            return None;
-        }
-        let readings = || latest.and_earlier().flat_map(|it| transcript.readings(it));
-        let control = readings()
-            .filter_map(Reading::scanned)
-            .find(|it| it.hides_items())?;
-        let handover = readings().find_map(|it| it.handed_to.as_ref());
-        let step = match handover {
-            Some((_, step)) => step.clone(),
-            None => StepId::of_any_call(StepId::AT_ANY_STEP, "Scan"),
-        };
-        let step = StepId {
-            label: "items of the source".to_owned(),
-            ..step
-        };
-        let wrongs = control
-            .hidden_items
-            .iter()
-            .filter_map(|item| wrong_item(key_of(&table.key_names(), item)?, Some(item), None));
-        let mut findings =
-            findings_of_source(step, control, wrongs.collect(), Blamed::LiveTable, None);
-        // The paths were compared all the same.
-        findings.0.retain(|it| it.kind != Kind::NotCompared);
-        Some(findings).filter(|it| !it.0.is_empty())
-    })
-}
-
-fn wrong_item(key: Value, expected: Option<&Value>, found: Option<&Value>) -> Option<Wrong> {
+pub(super) fn wrong_item(
+    key: Value,
+    expected: Option<&Value>,
+    found: Option<&Value>,
+) -> Option<Wrong> {
     let [expected, found] = [expected, found].map(|it| AnswerItem::deserialize(it?).ok());
     let label = || format!("the item {}", format_brief(&key));
     let (mismatch, (wanted, got)) = mismatch(expected.as_deref(), found.as_deref(), label)?;
@@ -189,7 +155,7 @@ fn wrong_item(key: Value, expected: Option<&Value>, found: Option<&Value>) -> Op
 }
 
 /// Reports the wrong items of a table that has held those of `control`, as a reading of items at this step.
-fn findings_of_source(
+pub(super) fn findings_of_source(
     step: StepId,
     control: &Control,
     wrongs: Vec<Wrong>,

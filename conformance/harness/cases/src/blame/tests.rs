@@ -301,6 +301,53 @@ fn a_late_write_and_a_single_wrong_read_are_no_change_by_a_path() {
 }
 
 #[test]
+fn a_wrong_reading_of_a_live_table_is_found_although_the_next_is_right() {
+    use crate::finding::Mismatch::{Changed, Extra, Missing, Repeated};
+    let update = json!({ "TableName": "t", "Key": items("b")[0] });
+    for (first, expected) in [
+        ("a1 b2", None),
+        ("b2 | ?", None),
+        ("b2 | a1", Some(Missing)),
+        ("b2", Some(Missing)),
+        ("a0 b2", Some(Changed)),
+        ("a1 b1", Some(Changed)),
+        ("a1 b2 c1", Some(Extra)),
+        ("a1 a1 b2", Some(Repeated)),
+    ] {
+        let update = Request::of("UpdateItem", &update).into();
+        let run = Run::with("a1 b1").note(TableEvidence::Wrote(update, true));
+        let findings = live::wrong_reading(&run.copy(["t", "c"], [first, "a1 b2"]).0);
+        let mismatch = findings.map(|it| match (&it.0[0].kind, it.0[0].blamed) {
+            (Kind::Generated { mismatch, .. }, LiveTable) => *mismatch,
+            other => panic!("{other:?}"),
+        });
+        assert_eq!(mismatch, expected, "{first}");
+    }
+}
+
+#[test]
+fn a_write_that_may_have_lost_a_race_or_repeats_a_token_promises_no_value() {
+    let put = json!({ "TableName": "t", "Item": items("a2")[0] });
+    let transaction = json!({ "TransactItems": [{ "Put": put }], "ClientRequestToken": "x" });
+    for (operation, input, index, is_wrong) in [
+        ("PutItem", &put, 0, true),
+        ("PutItem", &put, 1, false),
+        ("TransactWriteItems", &transaction, 0, false),
+    ] {
+        let mut run = Run::with("a1");
+        run.0.overlapping_steps.insert(1);
+        let step = StepId {
+            index: Some(index),
+            ..StepId::default()
+        };
+        let write = TableEvidence::Wrote(Request::of(operation, input).into(), true);
+        run.0.follow(&step, &write);
+        let findings = live::wrong_reading(&run.shows("t", "a1").0);
+        assert_eq!(findings.is_some(), is_wrong, "{operation} at {index}");
+    }
+}
+
+#[test]
 fn a_late_control_can_blame_a_path_but_not_acquit_it() {
     let mut run = Run::with("a1 b1");
     run.0.reads_first = false;

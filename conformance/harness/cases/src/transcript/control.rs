@@ -84,6 +84,12 @@ impl Control {
         self.items().filter_map(|it| key_of(&self.key_names, it))
     }
 
+    /// The keys that the Scan has returned more than once.
+    pub fn repeated_keys(&self) -> impl Iterator<Item = Value> {
+        let repeated = self.entries.values().filter_map(|it| it.get(1));
+        repeated.filter_map(|it| key_of(&self.key_names, it))
+    }
+
     /// The number of attributes that only the control has, or only `expected`. A defect may change every item, so their number
     /// would not tell two states apart.
     pub fn distance(&self, expected: &[Value]) -> usize {

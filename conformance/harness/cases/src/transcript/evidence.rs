@@ -36,7 +36,12 @@ pub enum TableEvidence {
 impl Transcript {
     pub fn follow(&mut self, step: &StepId, evidence: &TableEvidence) {
         match evidence {
-            TableEvidence::Wrote(request, is_accepted) => self.note_write(request, *is_accepted),
+            TableEvidence::Wrote(request, is_accepted) => {
+                let overlaps = step
+                    .index
+                    .is_some_and(|it| self.overlapping_steps.contains(&it));
+                self.note_write(request, *is_accepted, overlaps)
+            }
             TableEvidence::Misanswered(request) => self.note_misanswered(request),
             TableEvidence::Answered(call, now_s) => {
                 let (request, answer) = &**call;

@@ -113,10 +113,10 @@ impl Transcript {
         operations.contains(&request.operation.as_str()) && self.tables.iter().any(has_past)
     }
 
-    pub(super) fn note_write(&mut self, request: &Arc<Request>, is_accepted: bool) {
+    pub(super) fn note_write(&mut self, request: &Arc<Request>, is_accepted: bool, overlaps: bool) {
         for table in &mut self.tables {
             match (table.is_touched_by(request), table.caller == request.caller) {
-                (true, true) => table.note_write(request, is_accepted),
+                (true, true) => table.note_write(request, is_accepted, overlaps),
                 (is_namesake, _) => table.is_volatile |= is_namesake,
             }
         }

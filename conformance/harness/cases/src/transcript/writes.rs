@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::{KnownItems, State, Table, Transcript, key_of};
 use crate::equality::{Canonical, canonical_item, canonical_key};
 use crate::finding::RecoveryPath;
+use crate::json::{Json as _, body_of};
 
 pub fn writes_items(operation: &str) -> bool {
     lookback_client::access::Access::of(operation).writes_items()
@@ -33,6 +34,17 @@ pub(super) struct TranscribedWrite {
     pub request: Arc<Request>,
     pub is_accepted: bool,
     is_misanswered: bool,
+    /// Whether its acceptance leaves open what its keys hold.
+    is_inconclusive: bool,
+}
+
+/// Whether a write may be accepted without its effect: a transaction that repeats a token, or one of several statements.
+fn may_have_no_effect(request: &Request) -> bool {
+    match request.operation.as_str() {
+        "PutItem" | "UpdateItem" | "DeleteItem" | "BatchWriteItem" => false,
+        "TransactWriteItems" => body_of(request).has("ClientRequestToken"),
+        _ => true,
+    }
 }
 
 /// All that has filled one table.
@@ -53,11 +65,12 @@ struct ByKey {
 }
 
 impl Table {
-    pub(super) fn note_write(&mut self, request: &Arc<Request>, is_accepted: bool) {
+    pub(super) fn note_write(&mut self, request: &Arc<Request>, is_accepted: bool, overlaps: bool) {
         let write = TranscribedWrite {
             request: request.clone(),
             is_accepted,
             is_misanswered: false,
+            is_inconclusive: overlaps || may_have_no_effect(request),
         };
         if let Some(mut all) = self.writes.by_key.take() {
             all.add_write(
@@ -165,6 +178,22 @@ impl Transcript {
             .chain(&all.of_any_key);
         let so_far = effects.filter(|(number, _)| *number <= self.write_count(state));
         so_far.max_by_key(|(number, _)| *number)
+    }
+
+    /// The number of the write that has last concerned a key of a live table, and what the key holds if that write alone says so.
+    pub fn promise(&self, state: State, key: &Value) -> (usize, Option<Option<&Value>>) {
+        let Some((number, effect)) = self.last_write(state, key) else {
+            return (0, Some(None));
+        };
+        let writes = self.table(state).map_or(&[][..], |it| &it.writes.list);
+        let write = number.checked_sub(1).and_then(|it| writes.get(it));
+        let item = match effect {
+            _ if write.is_none_or(|it| it.is_inconclusive) => None,
+            KeyEffect::Item(item) => Some(Some(item)),
+            KeyEffect::Absent => Some(None),
+            KeyEffect::SomeItem | KeyEffect::Misanswered | KeyEffect::Unknown => None,
+        };
+        (*number, item)
     }
 
     /// Whether a write to this very table may have concerned a key.

@@ -1,7 +1,7 @@
 //! Reads the live tables of a case before a backup or an export takes their items. Such a *control* shows later whether an item
 //! was lost by the recovery, or was never there. The [transcript](crate::transcript) says when to read.
 //!
-//! These requests are no part of the case, so their errors never change its verdict. A case with bulk data reads its
+//! These requests are no part of the case, so their errors never change its verdict, although wrong items do. A case with bulk data reads its
 //! tables only after wrong items, and is [run once more](crate::run::schedule::attempt) if that was too late.
 //!
 //! There is no control if the service rejects the lookups, if the case was continued by `--resume`, or if its recording has
@@ -89,6 +89,9 @@ impl Controls {
         let mut transcript = Transcript::new(other_region, reads_first);
         transcript.omits = env.journal.omissions(takes_a_path);
         transcript.has_faults = env.program.faults().next().is_some();
+        let groups = program.groups();
+        let overlapping = groups.flat_map(|(first, _, steps)| first..first + steps.len());
+        transcript.overlapping_steps = overlapping.collect();
         let controls = Self {
             can_read,
             ..Self::default()
@@ -238,7 +241,7 @@ pub async fn end_states(
     Ok(())
 }
 
-/// Reads every table that a path has had since its last reading, and records what the paths have changed, and what a Scan has hidden.
+/// Reads every table that a path has had since its last reading, and records what the paths have changed, and what a reading has got wrong.
 pub async fn check_sources(session: &mut Session<'_>) {
     let tables = session
         .transcript()
@@ -253,8 +256,10 @@ pub async fn check_sources(session: &mut Session<'_>) {
     }
     // In a case that has failed, the blame already says what the readings have shown.
     let has_failed = session.env.journal.current().failures().next().is_some();
-    let hidden = session.transcript().and_then(blame::source::hidden_items);
-    if let Some(findings) = hidden.filter(|_| !has_failed) {
+    // A write that was applied twice may explain any item.
+    let is_judged = !has_failed && session.attempt.ambiguous_write.is_none();
+    let transcript = session.transcript().filter(|_| is_judged);
+    if let Some(findings) = transcript.and_then(blame::live::wrong_reading) {
         session.record_mismatch(findings);
     }
 }
