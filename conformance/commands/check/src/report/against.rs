@@ -11,8 +11,9 @@ use std::collections::BTreeMap;
 use lookback_cases::baseline::CheckedRun;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing as CaseStanding;
+use lookback_cases::run::Verdict;
 use lookback_command::counted;
-use lookback_engine::baseline::{Sighting, Suspects};
+use lookback_engine::baseline::{RunPair, Sighting, Suspects};
 use lookback_gate::baseline::{BaselineStanding, ChangedRow, Comparison, Entry};
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
@@ -74,6 +75,7 @@ pub fn conclude(
     comparison: &mut Comparison,
     evidence: impl FnOnce(&Report) -> Evidence,
 ) -> (Report, Outcome) {
+    let of_change = with_repetitions(report.clone(), suspects, |it| &it.change);
     let sources = Sources {
         suspects,
         corpus,
@@ -81,7 +83,7 @@ pub fn conclude(
         of_baseline: &of_baseline,
     };
     let mut entries = sources.defects(command);
-    entries.extend(sources.gaps(command));
+    entries.extend(sources.gaps(command, &of_change));
     entries.sort_by_key(|it| it.standing);
     let mut standings = BTreeMap::new();
     for entry in entries {
@@ -95,7 +97,8 @@ pub fn conclude(
         }
         comparison.entries.push(entry);
     }
-    comparison.changed_rows = changed_rows(corpus, [&of_baseline, &report]);
+    let of_baseline = with_repetitions(of_baseline, suspects, |it| &it.baseline);
+    comparison.changed_rows = changed_rows(corpus, [&of_baseline, &of_change]);
     // The row of the live table counts the rejections of recovery cases only, so it could call a table right that has got worse.
     if suspects.sightings().iter().any(is_new_rejection) {
         comparison.changed_rows.retain(|it| it.path != LIVE_TABLE);
@@ -106,12 +109,29 @@ pub fn conclude(
         }
         case.standing = *standings.get(&case.id).unwrap_or(&CaseStanding::Expected);
     }
-    let mut evidence = evidence(&report);
+    let mut evidence = evidence(&with_repetitions(report.clone(), suspects, |it| &it.change));
     evidence.add_incidents(incidents);
     *comparison = std::mem::take(comparison).resting_on(evidence);
     let mut outcome = Outcome::decided(comparison.whole_evidence(), "");
     outcome.text = comparison.conclusion();
     (report, outcome)
+}
+
+/// What one `build` has shown of the paths. A case that a crash or a time-out has ended before any wrong item counts by a repetition
+/// that has come to its end.
+fn with_repetitions(
+    mut report: Report,
+    suspects: &CaseSuspects<'_>,
+    build: fn(&RunPair<CheckedRun>) -> &CheckedRun,
+) -> Report {
+    for case in &mut report.cases {
+        let was_cut_off = case.ending().0 == Verdict::Indeterminate && !case.has_wrong_items();
+        let mut runs = suspects.pairs_of(&case.id).iter().map(|it| &build(it).run);
+        if was_cut_off && let Some(complete) = runs.find(|it| it.trail.calls.is_complete) {
+            **case = complete.clone();
+        }
+    }
+    report
 }
 
 fn is_new_rejection(sighting: &CaseSighting<'_>) -> bool {
@@ -127,8 +147,8 @@ fn changed_rows(corpus: &Corpus, reports: [&Report; 2]) -> Vec<ChangedRow> {
         .filter(|(before, now)| now.differs_from(before))
         .map(|(before, now)| ChangedRow {
             path: now.name.to_owned(),
-            baseline: before.in_words(),
-            change: now.in_words(),
+            baseline: before.in_words_of_build(),
+            change: now.in_words_of_build(),
         });
     rows.filter(|it| it.baseline != it.change).collect()
 }

@@ -371,6 +371,17 @@ impl Cell {
         }
     }
 
+    /// Like [`Self::in_words`], beside stories that quote what these cases have got right.
+    pub fn in_words_of_build(&self) -> String {
+        match self.answer {
+            PathAnswer::NotJudged | PathAnswer::NotProved(_) if self.compared_count > 0 => {
+                let compared = counted(self.compared_count, "case");
+                format!("right data in {compared}, which is too little to judge the path")
+            }
+            _ => self.in_words(),
+        }
+    }
+
     /// The answer with its counts or its reason.
     pub fn in_words(&self) -> String {
         let compared = counted(self.compared_count, "case");

@@ -3,8 +3,8 @@
 use lookback_gate::evidence::paths::{self, Path};
 use lookback_gate::evidence::{Coverage, LACKS};
 
-use super::Verdict;
 use super::reason::{Prerequisite, Reason, ReasonKind};
+use super::{CaseResult, Verdict};
 use crate::finding::RecoveryPath;
 use crate::words::plain_names;
 
@@ -19,6 +19,15 @@ impl RecoveryPath {
             Self::Import => paths::IMPORT,
         }
     }
+}
+
+/// The coverage of any path by a case that a crash has ended. The service offers the path, so `--lacks` is no remedy.
+pub fn of_crash(run: &CaseResult) -> Option<Coverage> {
+    let (trail, (verdict, reason)) = (&run.trail, run.ending());
+    let has_crashed =
+        trail.met_broken_service || trail.outage.is_some() || trail.calls.fatal.is_some();
+    (has_crashed && verdict == Verdict::Indeterminate)
+        .then(|| Coverage::missing(plain_names(&reason), "repair the crashes, or run again"))
 }
 
 /// The coverage of a path by a case that has ended early with this verdict and reason.
@@ -46,6 +55,15 @@ pub fn of_ending(path: RecoveryPath, verdict: Verdict, reason: &Reason) -> Cover
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_crash_asks_for_its_repair() {
+        let mut run = CaseResult::new("a", Verdict::Indeterminate, Some("why".to_owned()));
+        assert_eq!(of_crash(&run), None);
+        run.trail.met_broken_service = true;
+        let coverage = Coverage::missing("why", "repair the crashes, or run again");
+        assert_eq!(of_crash(&run), Some(coverage));
+    }
 
     #[test]
     fn only_a_wait_that_has_run_out_asks_for_a_longer_one() {

@@ -192,9 +192,25 @@ async fn a_rejection_is_worse_than_a_restore_but_not_than_a_stub() {
         text.starts_with("WORSE: 1 worse") && text.contains("not yet"),
         "{text}"
     );
+    assert!(text.contains("was: right data in 1 case"), "{text}");
     let text = gate([rejects, FAITHFUL], "--case data-backup/story-short", 0).await;
     assert!(
         text.starts_with("passed: 0 worse, 1 better") && text.contains("was: no data"),
+        "{text}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_path_that_only_a_repetition_has_reached_is_judged() {
+    // The first copy that is asked for never gets past a proxy.
+    let cuts_off_once: Habit = |_, request, _| {
+        static FIRST: std::sync::OnceLock<String> = std::sync::OnceLock::new();
+        let name = request["TargetTableName"].as_str()?;
+        (FIRST.get_or_init(|| name.to_owned()) == name).then(|| (503, json!({})))
+    };
+    let text = gate([FAITHFUL, cuts_off_once], RESTORE, 0).await;
+    assert!(
+        text.contains("unsteady") && !text.contains("--lacks"),
         "{text}"
     );
 }

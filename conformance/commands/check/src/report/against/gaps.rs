@@ -12,8 +12,8 @@ use lookback_engine::baseline::{RunPair, Suspect};
 use lookback_gate::baseline::{BaselineStanding, Entry};
 
 use super::Sources;
-use crate::report::CaseReport;
 use crate::report::paths::coverage::has_only_right_data;
+use crate::report::{CaseReport, Report};
 
 /// How many reasons the entry about unreached steps gives.
 const REASONS_MAX: usize = 10;
@@ -28,7 +28,8 @@ fn step_count(steps: &[Action]) -> usize {
 }
 
 impl Sources<'_> {
-    pub(super) fn gaps(&self, command: &str) -> Vec<Entry> {
+    /// `furthest` has the repetition of each case that the change has finished only then.
+    pub(super) fn gaps(&self, command: &str, furthest: &Report) -> Vec<Entry> {
         let by_id = BTreeMap::from_iter(self.corpus.cases.iter().map(|it| (&it.id, it)));
         let cases = self.suspects.samples().filter_map(|pairs| {
             let case = by_id.get(&pairs.first()?.sample)?;
@@ -39,7 +40,7 @@ impl Sources<'_> {
         entries.extend(self.untried_paths());
 
         entries.extend(unreached(&cases));
-        if !self.report.cases.iter().any(CaseReport::is_judged) {
+        if !furthest.cases.iter().any(CaseReport::is_judged) {
             let entry = Entry::new(BaselineStanding::Undecided, "no case has passed or failed");
             entries.push(self.listed(entry, Vec::new()));
         }

@@ -6,7 +6,7 @@ use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing;
 use lookback_cases::finding::{RecoveryPath, Verdict};
-use lookback_cases::verdict::coverage::of_ending;
+use lookback_cases::verdict::coverage::{of_crash, of_ending};
 use lookback_gate::evidence::{Coverage, EXPECTATIONS, Evidence};
 
 use super::shows::{CaseEnding, Shows, of_path};
@@ -75,7 +75,7 @@ fn of_case(corpus: &Corpus, case: &Case, run: &CaseReport, path: RecoveryPath) -
         {
             Coverage::left_out("the preconditions of its cases")
         }
-        (verdict, why) => of_ending(path, verdict, &why),
+        (verdict, why) => of_crash(run).unwrap_or_else(|| of_ending(path, verdict, &why)),
     };
     match coverage.is_missing() && run.expected.is_some() {
         true => Coverage::left_out(EXPECTATIONS),

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_cases::finding::RecoveryPath;
 use lookback_cases::run::Verdict;
-use lookback_cases::verdict::coverage::of_ending;
+use lookback_cases::verdict::coverage::{of_crash, of_ending};
 use lookback_cases::verdict::reason::Reason;
 use lookback_gate::causes::not_offered;
 use lookback_gate::evidence::{Coverage, EXPECTATIONS};
@@ -31,23 +31,28 @@ pub(crate) struct ProbeEndings {
 struct ProbeEnding {
     verdict: Verdict,
     why: Reason,
+    /// The coverage of its path, if a crash has ended it.
+    after_crash: Option<Coverage>,
 }
 
 impl ProbeEnding {
     /// `None` if the probe has passed.
     fn of(probe: &Execution) -> Option<Self> {
-        match probe.inconclusive_verdict() {
-            Some((verdict, why)) => Some(Self { verdict, why }),
-            None if probe.run.failure.is_some() => Some(Self {
-                verdict: Verdict::Fail,
-                why: explanation(&probe.run).into(),
-            }),
-            None => None,
-        }
+        let (verdict, why) = match probe.inconclusive_verdict() {
+            Some(ending) => ending,
+            None if probe.run.failure.is_some() => (Verdict::Fail, explanation(&probe.run).into()),
+            None => return None,
+        };
+        Some(Self {
+            verdict,
+            why,
+            after_crash: of_crash(&probe.run),
+        })
     }
 
     fn coverage(&self, path: RecoveryPath) -> Coverage {
-        of_ending(path, self.verdict, &self.why)
+        let after_crash = self.after_crash.clone();
+        after_crash.unwrap_or_else(|| of_ending(path, self.verdict, &self.why))
     }
 }
 
