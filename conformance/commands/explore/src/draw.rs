@@ -10,7 +10,7 @@ pub(crate) mod schedule;
 
 use std::sync::Arc;
 
-use lookback_cases::program::{Action, DAY_S, Program};
+use lookback_cases::program::{Action, Circumstances, Program};
 use lookback_machine::{Feature, Origin, Script};
 use serde_json::json;
 
@@ -81,13 +81,11 @@ impl Drawn {
     }
 }
 
-/// Gives a program a time of day that follows from its steps. A defect that depends on the hour then shows in every run of a seed, and
-/// in every replay of its case.
+/// Gives a program a time of day that follows from its steps.
 fn at_own_time_of_day(mut script: Script) -> Script {
     let steps = &script.program.steps;
     let sample = json!([steps.len(), steps.last().map(Action::file)]);
-    let hash = crc32fast::hash(sample.to_string().as_bytes());
-    script.program.circumstances.time_of_day_s = Some(hash % DAY_S);
+    script.program.circumstances.time_of_day_s = Some(Circumstances::time_of_day_of(&sample));
     script
 }
 

@@ -21,11 +21,13 @@ use std::time::{Duration, Instant};
 
 pub use crate::verdict::{CaseResult, Observed, TargetReport, Verdict};
 pub use answer::Answer;
+pub(crate) use observe::identity::Identity;
 pub use observe::lacks::UnsupportedCapabilities;
 pub use observe::poll::estimated_idle_s;
 pub use observe::printed::PRINTED_LINES_MAX;
 pub use observe::propagation::temporary_error_s;
 pub use observe::refusals::PartialRefusal;
+pub use observe::service_clock::{time_of_day_s, wait_for_time_of_day};
 pub use observe::transient::relies_on_transient_status;
 pub use policy::Policy;
 pub use schedule::attempt::UNREPEATED;
@@ -49,7 +51,6 @@ use lookback_client::retry::Backoff;
 use crate::recording::Recorder;
 use crate::resume::ResumeStore;
 use crate::sync::lock;
-use observe::identity::Identity;
 
 /// How cases are run.
 #[derive(Clone, Debug)]

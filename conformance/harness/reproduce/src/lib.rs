@@ -56,7 +56,7 @@ pub use {
     literal::spelled_out,
     oracle::on_model,
     pytest::test_of_whole_case,
-    reproduction::{Reproduction, ShrinkEnding},
+    reproduction::{Reproduction, ShrinkEnding, TimesOfDay},
     sequence::case_text,
     shrink::{Limits, NotReproduced, TEST_RUNS_MIN, reproduce},
     symptom::TrackedFailure,

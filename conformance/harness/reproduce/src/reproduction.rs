@@ -43,6 +43,21 @@ pub enum ShrinkEnding {
     Stopped,
 }
 
+/// Two times at which a case has begun, in seconds after midnight (UTC).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TimesOfDay {
+    pub failing_s: u32,
+    pub passing_s: u32,
+}
+
+impl TimesOfDay {
+    fn words(self) -> String {
+        let [failing, passing] = [self.failing_s, self.passing_s]
+            .map(|it| format!("{:02}:{:02}", it / 3_600, it / 60 % 60));
+        format!("it fails if it begins at {failing} UTC, and passes at {passing}")
+    }
+}
+
 /// A case that fails on a service at its last step, and passes on the reference model. It is *literal*: its loops and generated data are
 /// expanded into plain steps.
 #[derive(Clone, Debug)]
@@ -65,8 +80,8 @@ pub struct Reproduction {
     pub is_minimal: bool,
     /// Whether the failure depends on chance.
     pub is_flaky: bool,
-    /// Whether it fails only at some times of day. Its case keeps one, which a test cannot.
-    pub needs_time_of_day: bool,
+    /// Set if it fails only at some times of day. Its case keeps one, which a test cannot.
+    pub times_of_day: Option<TimesOfDay>,
     /// How many times the test must repeat to show the failure reliably.
     pub runs: u16,
     /// Other defects that edits exposed during shrinking. They are not shrunk themselves.
@@ -115,7 +130,7 @@ impl Reproduction {
     /// Whether it is worth a pytest file.
     pub fn deserves_test(&self) -> bool {
         let lines_max = match self.ending {
-            _ if self.needs_time_of_day => return false,
+            _ if self.times_of_day.is_some() => return false,
             // The user has asked for the test without shrinking, however long it is.
             ShrinkEnding::AsFound => return true,
             ShrinkEnding::Stopped => return false,
@@ -129,7 +144,7 @@ impl Reproduction {
     pub fn why_no_test(&self) -> &'static str {
         match self.ending {
             ShrinkEnding::Stopped => "shrinking was stopped, or its time ran out",
-            _ if self.needs_time_of_day => {
+            _ if self.times_of_day.is_some() => {
                 "it depends on the time of day, which its case keeps and pytest cannot set"
             }
             _ if self.is_always_skipped() => {
@@ -178,8 +193,8 @@ impl Reproduction {
         if self.runs > 1 {
             story.fact("flaky", &format!("the test runs {} times", self.runs));
         }
-        if self.needs_time_of_day {
-            story.fact("when", "only at some times of day");
+        if let Some(times) = self.times_of_day {
+            story.fact("when", &times.words());
         }
         if self.sequence.restart_count() > 0 {
             let name = pytest::RESTART_VARIABLE;

@@ -341,7 +341,7 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
             has_failed_job: failing.rejections.has_failed_job,
             is_minimal: ending == ShrinkEnding::Minimal,
             is_flaky: runs.is_some(),
-            needs_time_of_day: false,
+            times_of_day: None,
             runs: runs.unwrap_or(1),
             others: Vec::new(),
         }

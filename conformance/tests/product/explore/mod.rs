@@ -9,4 +9,5 @@ mod interrupted;
 mod items;
 mod jobs;
 mod recovery;
+mod repeats;
 mod rulings;

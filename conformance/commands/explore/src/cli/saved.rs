@@ -23,19 +23,16 @@ struct FailingCause {
     cause: String,
     /// Whether it only occurs with an injected fault, such as a restart.
     needs_fault: bool,
-    /// The description to print if the failure has no pytest file.
+    /// The description to print if the failure is not shrunk.
     story: Story,
     /// The id of the rule of DynamoDB that it violates; empty if there is none.
     clause: String,
     /// The file of its saved case.
     case: Option<PathBuf>,
-    test: Option<SavedTest>,
-}
-
-/// What a failure has shrunk to, and its pytest file.
-struct SavedTest {
-    shrunk: Reproduction,
-    path: PathBuf,
+    /// What it has shrunk to, if that tells it better than `story`.
+    shrunk: Option<Reproduction>,
+    /// Its pytest file.
+    test: Option<PathBuf>,
 }
 
 /// The position of a failure in the report. The fields are compared from the top, and `false` comes first.
@@ -163,11 +160,10 @@ impl FailingCause {
         let story = &mut self.story;
         match outcome {
             SaveOutcome::Tested { shrunk, test } => {
-                self.test = Some(SavedTest {
-                    shrunk: shrunk.clone(),
-                    path: test.to_owned(),
-                });
+                self.shrunk = Some(shrunk.clone());
+                self.test = Some(test.to_owned());
             }
+            SaveOutcome::TimeBound { shrunk } => self.shrunk = Some(shrunk.clone()),
             SaveOutcome::Observed => {}
             SaveOutcome::Duplicate { original } => {
                 story.note = format!(" (probably the defect of {})", original.display());
@@ -175,9 +171,6 @@ impl FailingCause {
                 story.is_repetition = true;
             }
             SaveOutcome::NotShrunk { why } => story.fact("no test", why),
-            SaveOutcome::NotReproduced => {
-                story.fact("no case", "its program did not show it again")
-            }
             SaveOutcome::Other => story.fact("seen", "while another failure was shrunk"),
         }
     }
@@ -197,9 +190,9 @@ impl FailingCause {
             return;
         };
         self.case.get_or_insert(saved.path);
-        // A failure with a test has been shrunk, which finds the clause that the failing assertion is about. That is more exact than the
+        // Shrinking finds the clause that the failing assertion is about. That is more exact than the
         // clause under which the failure was first reported.
-        if self.test.is_some() {
+        if self.shrunk.is_some() {
             self.clause = saved.clause;
         }
     }
@@ -208,10 +201,13 @@ impl FailingCause {
     fn into_story(self, args: &ExploreArgs, corpus: &Corpus, run_command: &str) -> Story {
         let clause = corpus.clauses.get(&self.clause);
         let mut story = self.story;
-        match &self.test {
-            Some(test) => {
-                story = test.shrunk.story(clause);
-                story.command("test", &args.pytest_command(&test.path));
+        match &self.shrunk {
+            Some(shrunk) => {
+                story = shrunk.story(clause);
+                match &self.test {
+                    Some(test) => story.command("test", &args.pytest_command(test)),
+                    None => story.fact("no test", shrunk.why_no_test()),
+                }
             }
             None => story.fact("rule", &clause.map(Clause::citation).unwrap_or_default()),
         }
@@ -219,7 +215,7 @@ impl FailingCause {
         story.command("repeat", case_command.as_deref().unwrap_or(run_command));
         story.title = format!("FAIL  {}", story.title);
         // A probable duplicate keeps its note, which names the file of the failure that it duplicates.
-        let file = self.test.map(|test| test.path).or(self.case);
+        let file = self.test.or(self.case);
         if let Some(file) = file
             && !story.is_repetition
         {

@@ -23,8 +23,10 @@ mod symptom;
 use std::sync::Arc;
 use std::time::Duration;
 
-use lookback_client::Request;
+use lookback_cases::program::Circumstances;
+use lookback_cases::run::wait_for_time_of_day;
 use lookback_client::retry::{ATTEMPTS_MAX, Backoff, STRIKES_MAX};
+use lookback_client::{Request, Target};
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::Program;
 use serde_json::json;
@@ -98,6 +100,10 @@ impl ServicePair {
     ) -> ProgramResult {
         let reference = Side::new((self.reference)(), prefix).with_wait_max(wait_max);
         let target = Side::new((self.target)(), prefix).with_wait_max(wait_max);
+        let time_of_day_s = time_of_day_s(target.service(), program);
+        for side in [&reference, &target] {
+            wait_for_time_of_day(side.service(), time_of_day_s).await;
+        }
         // Nothing shows how DynamoDB words most messages, so a run that needs evidence lets a different wording pass.
         let tolerates_wording = self.matchers.gate().needs_evidence;
         let services = Lockstep {
@@ -128,6 +134,12 @@ impl ServicePair {
     pub fn known(&self, difference: &DifferingStep) -> Option<usize> {
         self.matchers.find(&difference.cause, &difference.request)
     }
+}
+
+/// When a program begins, if the target's clock can be moved. That follows from its tables, so it stays while its steps are shrunk.
+pub(crate) fn time_of_day_s(target: &dyn Target, program: &Program) -> Option<u32> {
+    let has_movable_clock = target.describe().movable_clock;
+    has_movable_clock.then(|| Circumstances::time_of_day_of(&json!(program.tables)))
 }
 
 /// The write that has spoilt so many attempts in a row that its failure is no accident. `spoilers` has its index for each attempt.

@@ -207,6 +207,7 @@ mod tests {
                 found: format!("ValidationException: {found}"),
             },
             is_flaky: false,
+            first_step: None,
             judged: None,
             expected: String::new(),
             found: String::new(),

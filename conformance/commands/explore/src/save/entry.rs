@@ -32,6 +32,8 @@ pub(crate) struct FailingProgram {
     pub content: Content,
     /// How the program fails on the service.
     pub failure: TrackedFailure,
+    /// Whether the program has never failed as a case, so that `failure` only quotes the item program that it was made from.
+    pub is_unrepeated: bool,
     /// The metadata in the file's field `found`: the causes, whether the case is shrunk, and checksums.
     pub found: Found,
     /// Equal for two entries that seem to show the same defect. It is known once the program has been shrunk or replayed.
@@ -69,6 +71,7 @@ impl FailingProgram {
             program: case.program().clone(),
             content: Content::Written(case.source.clone()),
             failure,
+            is_unrepeated: false,
             found,
             defect: None,
             file: None,
@@ -161,6 +164,7 @@ impl FailingProgram {
         self.content = Content::Written(shrunk.case_file(program.clause(), command));
         self.program = program;
         self.failure = shrunk.failure.clone();
+        self.is_unrepeated = false;
         self.defect = shrunk.defect();
     }
 
@@ -174,7 +178,7 @@ impl FailingProgram {
         // The failure id names the step that fails and its cause. There is none if the failure is a response field that differs from the
         // model's: the case checks that field in an added last step, which has not run yet.
         let is_of_field = self.failure.finding().assertion.is_some();
-        self.found.failure = if is_of_field {
+        self.found.failure = if is_of_field || self.is_unrepeated {
             None
         } else {
             Some(failure_id(&self.failure))

@@ -24,6 +24,10 @@ pub enum SaveOutcome<'a> {
         shrunk: &'a Reproduction,
         test: &'a Path,
     },
+    /// It was shrunk, and fails only at some times of day, which a pytest file cannot set.
+    TimeBound {
+        shrunk: &'a Reproduction,
+    },
     /// Its case only records the responses.
     Observed,
     /// The case in the file `original` makes the same calls, or seems to show the same defect.
@@ -35,8 +39,6 @@ pub enum SaveOutcome<'a> {
     NotShrunk {
         why: &'a str,
     },
-    /// Its item program did not show the difference again, so nothing was saved.
-    NotReproduced,
 }
 
 impl Stored {
@@ -53,6 +55,7 @@ impl Stored {
         match self {
             Self::Own(paths) => match &paths.test {
                 Some(test) => SaveOutcome::Tested { shrunk, test },
+                None if shrunk.times_of_day.is_some() => SaveOutcome::TimeBound { shrunk },
                 None => SaveOutcome::NotShrunk {
                     why: shrunk.why_no_test(),
                 },

@@ -6,15 +6,16 @@
 //! [`Drafts`] tracks the saved cases. The search saves one, not yet shrunk, as soon as it finds a new cause.
 
 use lookback_cases::case::found::Found;
+use lookback_cases::finding::{Finding, Findings, Got, StepId, Wanted};
 use lookback_cases::program::Program;
 use lookback_machine::Script;
-use lookback_reproduce::{TrackedFailure, with_check};
+use lookback_reproduce::{TEST_RUNS_MIN, TrackedFailure, with_check};
 
 use super::entry::Content;
 use super::{Drafts, FailingProgram};
 use crate::judge::items::ServicePair;
 use crate::judge::recovery::{FailureGroup, RecoverySummary};
-use crate::shrink::assertion::{Gaps, failing_case};
+use crate::shrink::assertion::{Gaps, case_of, failing_case};
 use crate::shrink::{ShrunkItemProgram, case_file};
 
 /// The id of a recovery program that is about to be saved.
@@ -40,6 +41,7 @@ impl FailingProgram {
                 why: why.clone(),
             },
             failure,
+            is_unrepeated: false,
             found,
             defect: None,
             file: None,
@@ -85,6 +87,30 @@ impl FailingProgram {
         let name = case_file::name(target, program);
         Some(Self::of_case(name, &case, failure, case.found()?))
     }
+
+    /// The entry for a difference that its program has not shown again. Its case passes on the model, and is saved as flaky.
+    pub async fn of_unrepeated_difference(
+        pair: &ServicePair,
+        program: &ShrunkItemProgram,
+        target: &str,
+        command: &str,
+    ) -> Option<Self> {
+        let (case, first_check) = Box::pin(case_of(pair, program, command, Gaps::Kept)).await?;
+        let difference = &program.difference;
+        let step = StepId {
+            index: Some(first_check),
+            ..StepId::of_any_call(&format!("steps/{first_check}"), &difference.cause.operation)
+        };
+        let wanted = Wanted::words(&difference.expected);
+        let finding = Finding::at("", wanted, Got::words(&difference.found));
+        let failure = TrackedFailure::all_of(&Findings(vec![Finding { step, ..finding }])).pop()?;
+        let mut found = case.found()?;
+        found.runs = Some(TEST_RUNS_MIN);
+        Some(Self {
+            is_unrepeated: true,
+            ..Self::of_case(case_file::name(target, program), &case, failure, found)
+        })
+    }
 }
 
 /// The program of `script`, with `clause` as the first of the rules of DynamoDB that it cites, because a failure is reported under the
@@ -103,22 +129,27 @@ fn program_citing(script: &Script, clause: &str) -> Option<Program> {
 
 impl Drafts {
     /// Saves the difference of an item program, if the service is known to be wrong in it, and its cause has no case yet.
-    pub(crate) async fn add_items(&self, pair: &ServicePair, unshrunk: &ShrunkItemProgram) {
+    /// `is_flaky` says that a second run of the program has not shown it.
+    pub(crate) async fn add_items(
+        &self,
+        pair: &ServicePair,
+        unshrunk: &ShrunkItemProgram,
+        is_flaky: bool,
+    ) {
         let difference = &unshrunk.difference;
         // A *doubt* is a reason, from `corpus/api/fields.txt`, why a correct service may differ from the model in this way.
         let has_evidence = difference.cause.doubt(&difference.request).is_none();
         if !has_evidence || self.has_case_for(&difference.cause.to_string()) {
             return;
         }
-        // Omit the waits: the case is tried on the service, where a wait would move the clock of the programs that are still running.
-        let entry = FailingProgram::of_difference(
-            pair,
-            unshrunk,
-            &self.target,
-            &self.command,
-            Gaps::Omitted,
-        );
-        if let Some(entry) = entry.await {
+        // Most differences need no wait, and a case without any runs on a real clock too.
+        let (target, command) = (&self.target, &self.command);
+        let mut entry =
+            FailingProgram::of_difference(pair, unshrunk, target, command, Gaps::Omitted).await;
+        if entry.is_none() && is_flaky {
+            entry = FailingProgram::of_unrepeated_difference(pair, unshrunk, target, command).await;
+        }
+        if let Some(entry) = entry {
             self.add(entry);
         }
     }

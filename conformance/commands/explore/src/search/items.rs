@@ -132,12 +132,14 @@ async fn save_new_causes(
     number: u64,
 ) {
     let new_causes: Vec<_> = result.unjudged().collect();
-    for (_cause, occurrences) in new_causes {
+    for (cause, occurrences) in new_causes {
         let first_program = occurrences.examples.first().map(|it| it.program);
         if first_program == Some(number) {
             let unshrunk =
                 ShrunkItemProgram::as_found(occurrences.first.clone(), plan.program(number));
-            drafts.add_items(pair, &unshrunk).await;
+            drafts
+                .add_items(pair, &unshrunk, result.flaky.contains(cause))
+                .await;
         }
     }
 }

@@ -17,7 +17,7 @@ use lookback_cases::finding::{Findings, Tier};
 use lookback_cases::json::Json as _;
 use lookback_cases::knowledge;
 use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_program, wait_for_time_of_day};
 use lookback_in_process::model::Model;
 use lookback_protocol::wire::Operation;
 use lookback_reproduce::{TrackedFailure, case_text, on_model};
@@ -28,10 +28,10 @@ use super::ShrunkItemProgram;
 use super::case_file::{call_step, with_case_prefix};
 use super::parallel_scan::ParallelScan;
 use super::pattern::{Response, expectation, is_about_item_list};
-use crate::judge::items::ServicePair;
 use crate::judge::items::difference::{DifferenceKind, ItemCause, body};
 use crate::judge::items::execute::DifferingStep;
 use crate::judge::items::steps::{creation, is_write, read_backs};
+use crate::judge::items::{ServicePair, time_of_day_s};
 use crate::run::side::{CallOutcome, Side, operation_of};
 
 /// How long an eventually consistent read may lag, in seconds.
@@ -47,7 +47,7 @@ pub(crate) enum Gaps {
 }
 
 impl ServicePair {
-    /// Runs a case on the target.
+    /// Runs a case on the target, at its time of day.
     pub(crate) async fn run_case(&self, case: &Program) -> Option<CaseResult> {
         static NUMBER: AtomicUsize = AtomicUsize::new(0);
         let options = Options {
@@ -55,6 +55,7 @@ impl ServicePair {
             ..Options::new()
         };
         let target = (self.target)();
+        wait_for_time_of_day(&*target, case.circumstances.time_of_day_s).await;
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let run = Box::pin(judge_program(&*target, case, number, &options)).await;
         run.ok()
@@ -84,6 +85,19 @@ pub(crate) async fn failing_case(
     command: &str,
     gaps: Gaps,
 ) -> Option<(Case, TrackedFailure)> {
+    let (case, first_check) = case_of(pair, shrunk, command, gaps).await?;
+    let run = pair.run_case(case.program()).await?;
+    let failure = failure_of_checks(&run.failure?, first_check)?;
+    Some((case, failure))
+}
+
+/// A case that passes on the model and asserts what has differed, with the position of the first step that does so.
+pub(crate) async fn case_of(
+    pair: &ServicePair,
+    shrunk: &ShrunkItemProgram,
+    command: &str,
+    gaps: Gaps,
+) -> Option<(Case, usize)> {
     let difference = &shrunk.difference;
     let cause = &difference.cause;
     let CaseSteps { setup, checks } = CaseSteps::of(shrunk, gaps).await?;
@@ -91,6 +105,7 @@ pub(crate) async fn failing_case(
     let steps = Value::from([setup, checks].concat());
     let found = Found {
         heading: Some(cause.heading()),
+        time_of_day_s: time_of_day_s(&*(pair.target)(), &shrunk.program),
         ..Found::new(cause.to_string(), cause.tier())
     };
     let file = json!({
@@ -102,12 +117,8 @@ pub(crate) async fn failing_case(
     });
     // The requests of an item program are JSON, and may be invalid on purpose. Loading them is their one conversion to a program.
     let case = load::of_file("traces/found", file).ok()?;
-    if on_model(&case).await?.verdict != Verdict::Pass {
-        return None;
-    }
-    let run = pair.run_case(case.program()).await?;
-    let failure = failure_of_checks(&run.failure?, first_check)?;
-    Some((case, failure))
+    let passes_on_model = on_model(&case).await?.verdict == Verdict::Pass;
+    passes_on_model.then_some((case, first_check))
 }
 
 /// The most informative failure in the steps from `first_check` on.

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use serde_json::Value;
+
 use super::Program;
 
 pub const DAY_S: u32 = 86_400;
@@ -14,6 +16,14 @@ pub struct Circumstances {
     pub company: Vec<Arc<Program>>,
     /// How often it has to pass, if its failure depends on chance.
     pub runs: Option<u16>,
+}
+
+impl Circumstances {
+    /// A time of day that follows from a part of a program. A defect that depends on the hour then shows in every run of a seed, and in
+    /// every replay of its case.
+    pub fn time_of_day_of(part: &Value) -> u32 {
+        crc32fast::hash(part.to_string().as_bytes()) % DAY_S
+    }
 }
 
 impl Program {

@@ -2,11 +2,10 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
 use futures::future::BoxFuture;
-use lookback_cases::program::{Circumstances, DAY_S, Program};
-use lookback_cases::run::{Seat, Slot};
+use lookback_cases::program::{Circumstances, Program};
+use lookback_cases::run::{Seat, Slot, time_of_day_s, wait_for_time_of_day};
 use lookback_client::wrapper::Wrapper;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_launch::started::Instance;
@@ -172,21 +171,12 @@ impl<'a> Lease<'a> {
 
     /// The seconds since midnight (UTC) on a movable clock.
     pub(crate) async fn time_of_day_s(&self) -> Option<u32> {
-        if !self.pool.has_movable_clock {
-            return None;
-        }
-        let now_s = self.target.now().await.ok()?;
-        Some(now_s.rem_euclid(DAY_S.into()) as u32)
+        time_of_day_s(&*self.target).await
     }
 
-    /// Advances a movable clock to this time of day. A clock that fails is a matter of the program's own steps.
+    /// Advances a movable clock to this time of day.
     pub async fn wait_until(&self, time_of_day_s: Option<u32>) {
-        if let Some(wanted_s) = time_of_day_s
-            && let Some(now_s) = self.time_of_day_s().await
-        {
-            let ahead_s = (wanted_s % DAY_S + DAY_S - now_s) % DAY_S;
-            drop(self.target.wait(Duration::from_secs(ahead_s.into())).await);
-        }
+        wait_for_time_of_day(&*self.target, time_of_day_s).await;
     }
 }
 

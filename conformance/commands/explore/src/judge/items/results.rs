@@ -173,6 +173,9 @@ pub struct CauseReport {
     /// Whether the first request got the right response in a second run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_flaky: bool,
+    /// The index of that request in its program. No file keeps it.
+    #[serde(skip)]
+    pub first_step: Option<usize>,
 }
 
 /// The description of a run.
@@ -203,6 +206,7 @@ impl ItemReport {
             causes.push(CauseReport {
                 is_flaky: result.flaky.contains(&cause),
                 cause,
+                first_step: Some(occurrences.first.step),
                 judged: classification,
                 expected: occurrences.first.expected,
                 found: occurrences.first.found,
@@ -304,6 +308,17 @@ impl CauseReport {
         request
     }
 
+    /// The first difference, as the search has seen it.
+    pub(crate) fn first_difference(&self) -> Option<DifferingStep> {
+        Some(DifferingStep {
+            step: self.first_step?,
+            request: self.first_request().to_owned(),
+            cause: self.cause.clone(),
+            expected: self.expected.clone(),
+            found: self.found.clone(),
+        })
+    }
+
     /// A report of the same cause under `classification`, still without examples. `position` is the index in `self.examples` of the one
     /// that will be its first.
     fn split_off_at(&self, position: usize, classification: Option<usize>) -> Self {
@@ -315,6 +330,7 @@ impl CauseReport {
         };
         Self {
             is_flaky: self.is_flaky,
+            first_step: self.first_step.filter(|_| position == 0),
             cause: self.cause.clone(),
             judged: classification,
             expected: expected.clone(),

@@ -8,7 +8,7 @@
 
 use lookback_cases::program::{Circumstances, DAY_S, Program};
 use lookback_cases::run::{CaseResult, Verdict};
-use lookback_reproduce::{NotReproduced, Reproduction, TEST_RUNS_MIN, reproduce};
+use lookback_reproduce::{NotReproduced, Reproduction, TEST_RUNS_MIN, TimesOfDay, reproduce};
 
 use super::selection::UnshrunkFinding;
 use crate::judge::items::ServicePair;
@@ -35,8 +35,6 @@ pub(super) enum Shrinking {
     /// No case can assert this difference, for example because the service of `--against`, and not the model, gave the expected response.
     /// The shrunk item program is saved as a case that only records the responses.
     Observed(Box<ShrunkItemProgram>),
-    /// The item program has not shown its difference again.
-    Vanished,
 }
 
 pub(super) struct FindingShrinker<'s> {
@@ -84,7 +82,7 @@ impl FindingShrinker<'_> {
         let no_tries = 0;
         let Some(whole) = shrink(self.pair, self.plan, number, &report.cause, no_tries).await
         else {
-            return Some(Shrinking::Vanished);
+            return self.keep_unrepeated(report).await;
         };
         // Convert the item program to a case, with its waits between calls (its gaps).
         let entry = FailingProgram::of_difference(
@@ -108,10 +106,27 @@ impl FindingShrinker<'_> {
             tries_max,
             self.stops,
         );
-        Some(match shrunk.await {
-            Some(shrunk) => Shrinking::Observed(Box::new(shrunk)),
-            None => Shrinking::Vanished,
-        })
+        match shrunk.await {
+            Some(shrunk) => Some(Shrinking::Observed(Box::new(shrunk))),
+            None => self.keep_unrepeated(report).await,
+        }
+    }
+
+    /// Keeps an item program that has not shown its difference again, as far as the step that did.
+    async fn keep_unrepeated(&self, report: &CauseReport) -> Option<Shrinking> {
+        let (number, _request) = report.first();
+        let whole =
+            ShrunkItemProgram::as_found(report.first_difference()?, self.plan.program(number));
+        let command = &self.drafts.command;
+        let entry =
+            FailingProgram::of_unrepeated_difference(self.pair, &whole, self.target, command);
+        match entry.await {
+            Some(entry) => {
+                self.shrink_entry(UnshrunkFinding::Items(report), entry, 0)
+                    .await
+            }
+            None => Some(Shrinking::Observed(Box::new(whole))),
+        }
     }
 
     /// `None` if the entry is not a valid case.
@@ -123,6 +138,13 @@ impl FindingShrinker<'_> {
     ) -> Option<Shrinking> {
         let case = entry.case_for_shrinker()?;
         let mut entry = Box::new(entry);
+        if entry.is_unrepeated {
+            return Some(Shrinking::Failed {
+                entry,
+                why: NotReproduced::ByService,
+                shows_defect: true,
+            });
+        }
         let circumstances = &entry.program.circumstances;
         // The failure needs other programs to have run on its process. The shrinker's earlier tries would take their place, so each
         // try would need a new process.
@@ -148,16 +170,13 @@ impl FindingShrinker<'_> {
                 });
             }
         };
-        if !candidate.is_recovery() {
-            return Some(Shrinking::Done { entry, shrunk });
-        }
         let Some(program) = entry.shrunk_program(&shrunk) else {
             return Some(Shrinking::Done { entry, shrunk });
         };
-        let holds = self
-            .explorer
-            .holds_by_itself(&program, &shrunk.failure, shrunk.is_flaky);
-        if !Box::pin(holds).await {
+        let (failure, is_flaky) = (&shrunk.failure, shrunk.is_flaky);
+        if candidate.is_recovery()
+            && !Box::pin(self.explorer.holds_by_itself(&program, failure, is_flaky)).await
+        {
             // Shrinking has drifted to something that is no defect, or that needs what earlier tries have left. The search has confirmed
             // the whole case, so keep that.
             return Some(Shrinking::Failed {
@@ -166,7 +185,9 @@ impl FindingShrinker<'_> {
                 shows_defect: true,
             });
         }
-        shrunk.needs_time_of_day = !shrunk.is_flaky && self.passes_at_other_time(program).await;
+        if !shrunk.is_flaky {
+            shrunk.times_of_day = self.deciding_times(candidate, program).await;
+        }
         Some(Shrinking::Done { entry, shrunk })
     }
 
@@ -202,22 +223,30 @@ impl FindingShrinker<'_> {
         true
     }
 
-    /// Whether a case that fails at its own time of day passes half a day later.
-    async fn passes_at_other_time(&self, program: Program) -> bool {
-        let Some(own_s) = program.circumstances.time_of_day_s else {
-            return false;
-        };
+    /// If a case that fails at its own time of day passes half a day later, those two times.
+    async fn deciding_times(
+        &self,
+        candidate: UnshrunkFinding<'_>,
+        program: Program,
+    ) -> Option<TimesOfDay> {
+        let failing_s = program.circumstances.time_of_day_s?;
         if !self.explorer.has_movable_clock || (self.stops)() {
-            return false;
+            return None;
         }
         let has_passed = async |time_s| {
             let moved = at_time_of_day(program.clone(), Some(time_s));
-            let result = self.explorer.run_case(moved).await;
+            let result = self.run(candidate, moved).await;
             result.is_some_and(|it| it.verdict == Verdict::Pass)
         };
         // A failure that comes and goes is not mistaken for one of the hour.
-        let other_s = (own_s + DAY_S / 2) % DAY_S;
-        has_passed(other_s).await && !has_passed(own_s).await && has_passed(other_s).await
+        let passing_s = (failing_s + DAY_S / 2) % DAY_S;
+        let is_decided = has_passed(passing_s).await
+            && !has_passed(failing_s).await
+            && has_passed(passing_s).await;
+        is_decided.then_some(TimesOfDay {
+            failing_s,
+            passing_s,
+        })
     }
 }
 

@@ -65,11 +65,6 @@ impl CaseWriter<'_> {
             }
             // No case can assert this difference of an item program.
             Shrinking::Observed(shrunk) => self.write_observed(cause, &shrunk),
-            // The item program did not show its difference again, so there is nothing to write.
-            Shrinking::Vanished => {
-                self.report(cause, None, SaveOutcome::NotReproduced);
-                Ok(())
-            }
         }
     }
 

@@ -1,9 +1,12 @@
-//! Reads the target's clock.
+//! Reads the target's clock, and moves it to a time of day.
+
+use std::time::Duration;
 
 use jiff::fmt::rfc2822::DateTimeParser;
 use lookback_client::{Request, Target, Unreachable};
 use serde_json::json;
 
+use crate::program::DAY_S;
 use crate::run::Answer;
 
 /// The target's time in whole seconds since the Unix epoch, from the Date header, or else from [`Target::now`].
@@ -17,6 +20,25 @@ pub async fn service_now_s(target: &dyn Target) -> Result<f64, Unreachable> {
     match date {
         Some(date) => Ok(date.as_second() as f64),
         None => target.now().await,
+    }
+}
+
+/// The seconds after midnight (UTC) on a movable clock.
+pub async fn time_of_day_s(target: &dyn Target) -> Option<u32> {
+    if !target.describe().movable_clock {
+        return None;
+    }
+    let now_s = target.now().await.ok()?;
+    Some(now_s.rem_euclid(DAY_S.into()) as u32)
+}
+
+/// Advances a movable clock to this time of day. A clock that fails is a matter of the steps that follow.
+pub async fn wait_for_time_of_day(target: &dyn Target, wanted_s: Option<u32>) {
+    if let Some(wanted_s) = wanted_s
+        && let Some(now_s) = time_of_day_s(target).await
+    {
+        let ahead_s = (wanted_s % DAY_S + DAY_S - now_s) % DAY_S;
+        drop(target.wait(Duration::from_secs(ahead_s.into())).await);
     }
 }
 
