@@ -15,8 +15,8 @@
 //! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions. [`invocation`] has the
 //! steps before and after the cases. A file that is rejected with an [`error`] is never modified.
 //!
-//! A case falls due by the service's `Date` headers, or else by this machine's clock. On AWS, the file of another account is
-//! recognised only because all its tables are missing.
+//! A case falls due by the service's `Date` headers, or else by this machine's clock. On AWS, the ARNs of its tables tell the
+//! file of another account from one whose tables are all lost.
 
 mod carried;
 pub(crate) mod created;

@@ -302,18 +302,27 @@ async fn sweep_keeps_the_resources_of_suspended_cases() {
         invocation.text
     );
     assert_clean(&service).await;
-    // With all its tables gone, the state file appears to belong to another service.
     let before = std::fs::read(run.state_file()).unwrap();
+    service.use_access_key(Some("444455556666"));
     let invocation = run.invoke(&service);
     assert_eq!(invocation.status, 2, "{}", invocation.text);
     assert!(
-        invocation
-            .text
-            .contains("another account, or the service has lost its state"),
+        invocation.text.contains("this is the account 444455556666"),
         "{}",
         invocation.text
     );
     assert_eq!(std::fs::read(run.state_file()).unwrap(), before);
+    // In the account that the run began in, its only table is lost.
+    service.use_access_key(None);
+    let invocation = run.invoke(&service);
+    assert_eq!(invocation.status, 1, "{}", invocation.text);
+    let repeat = invocation.report["cases"][0]["repeat"].as_str().unwrap();
+    assert!(repeat.contains(" --resume "), "{repeat}");
+    assert!(
+        invocation.text.contains("a table is lost") && !invocation.text.contains("an earlier run"),
+        "{}",
+        invocation.text
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

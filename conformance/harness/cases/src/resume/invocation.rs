@@ -8,11 +8,12 @@ use lookback_command::{CommandError, counted};
 
 use crate::case::Case;
 use crate::corpus::Corpus;
-use crate::finding::{Blamed, Finding, Findings, Got, StepId, StepKind, Wanted};
+use crate::finding::{Blamed, Finding, Findings, Got, Harm, StepId, StepKind};
 use crate::resume::ResumeStore;
 use crate::resume::file::StateFile;
+use crate::resume::seen::WHILE_WAITING;
 use crate::resume::state::{CaseProgress, ExistingTable, RunProgress, Stage};
-use crate::run::{CaseResult, Options, format_timestamp, is_gone};
+use crate::run::{CaseResult, Identity, Options, format_timestamp, is_gone};
 
 fn write_error(why: String) -> CommandError {
     CommandError(format!("--resume {why}"))
@@ -68,14 +69,16 @@ pub fn completion_notice(store: &ResumeStore, remaining: &[&Case]) -> Option<Str
     })
 }
 
-/// Registers this invocation, and deletes the resources of interrupted cases. `warn` receives messages for the user.
+/// Registers this invocation, and deletes the resources of interrupted cases. `account` is the caller's on AWS, if STS has named it.
+/// `warn` receives messages for the user.
 ///
 /// # Errors
-/// The target has a simulated clock (so that no case needs to be suspended), all suspended cases have lost their tables, or
-/// the file cannot be written.
+/// The target has a simulated clock (so that no case needs to be suspended), the file may be that of another AWS account, or
+/// it cannot be written.
 pub async fn prepare(
     store: &ResumeStore,
     target: &dyn Target,
+    account: Option<&str>,
     options: &Options,
     cases: &[&Case],
     warn: impl Fn(&str),
@@ -85,7 +88,7 @@ pub async fn prepare(
             "--resume: the clock of this service can be moved, and no case has to wait; leave --resume out".to_owned(),
         ));
     }
-    let lost = cases_with_lost_tables(store, target).await?;
+    let lost = cases_with_lost_tables(store, target, account).await?;
     store
         .begin_run(&options.prefix, cases)
         .map_err(write_error)?;
@@ -107,19 +110,21 @@ pub async fn prepare(
                 store.path().display()
             ));
         }
-        store.record_cleanup(&id).map_err(write_error)?;
+        store.record_cleanup(&id);
     }
-    Ok(())
+    store.failure().map(write_error).map_or(Ok(()), Err)
 }
 
 /// The id of each suspended case that has lost a table, with that table.
 async fn cases_with_lost_tables(
     store: &ResumeStore,
     target: &dyn Target,
+    account: Option<&str>,
 ) -> Result<Vec<(String, ExistingTable)>, CommandError> {
+    let state = store.state();
     let mut lost = Vec::new();
     let mut cases_with_tables = 0;
-    for (id, _, waiting) in store.state().suspended() {
+    for (id, _, waiting) in state.suspended() {
         cases_with_tables += usize::from(!waiting.stands.is_empty());
         for existing in &waiting.stands {
             if is_gone(target, existing).await {
@@ -128,34 +133,46 @@ async fn cases_with_lost_tables(
             }
         }
     }
-    // A single table may have been deleted. If every case has lost one, this is probably another account or service.
-    match lost.first() {
-        Some((id, ExistingTable { arn, .. })) if lost.len() == cases_with_tables => {
-            Err(CommandError(format!(
-                "--resume {}: none of the tables that its {} created still exists, such as {arn} of {id}: this is \
-             another account, or the service has lost its state; use the credentials that the run began with, or give another FILE",
-                store.path().display(),
-                counted(cases_with_tables, "waiting case")
-            )))
+    // Any other service has got the same access key as before, and a table that is left proves the account too.
+    let is_account_proved = !state.about.is_on_aws() || lost.len() < cases_with_tables;
+    let Some((id, ExistingTable { arn, .. })) = lost.first().filter(|_| !is_account_proved) else {
+        return Ok(lost);
+    };
+    let owner = Identity::of_arn(arn).map(|it| it.account);
+    let doubt = match account {
+        Some(account) if owner.as_deref() == Some(account) => return Ok(lost),
+        Some(account) => {
+            format!("this is the account {account}; use the credentials that the run began with")
         }
-        _ => Ok(lost),
-    }
+        None => {
+            "STS has not said whether this is their account; try again when it answers".to_owned()
+        }
+    };
+    Err(CommandError(format!(
+        "--resume {}: the tables of its {} are not found, such as {arn} of {id}, and {doubt}, or give another FILE",
+        store.path().display(),
+        counted(cases_with_tables, "waiting case")
+    )))
 }
 
 /// The failure of a case whose table has gone while it waited.
 fn loss_of(table: &ExistingTable) -> Findings {
     let step = StepId {
-        position: "steps/any".to_owned(),
+        position: WHILE_WAITING.to_owned(),
         index: None,
         label: "items of a waiting table".to_owned(),
         kind: StepKind::Items { reads_index: false },
     };
-    let wanted = Wanted::words("the table, which existed when the case began to wait");
+    let harm = Harm::LostTable {
+        table: table.table.clone(),
+        are_all: false,
+    };
+    let wanted = "the table, which existed when the case began to wait";
     let got = Got::Words(format!("{} is gone", table.table));
     Findings(vec![Finding {
         step,
         blamed: Blamed::LiveTable,
-        ..Finding::at("", wanted, got)
+        ..harm.finding(wanted, got)
     }])
 }
 

@@ -23,8 +23,8 @@ use crate::sync::lock;
 use crate::transcript::requests::is_read;
 use crate::verdict::{CaseResult, Throttles};
 
-/// The state file of `--resume`, shared by the running cases. An update fails if the file cannot be written, and the caller
-/// must then send no further request.
+/// The state file of `--resume`, shared by the running cases. If the file cannot be written, the store remembers that, and
+/// the run reports it at its end. Only an update after which the caller must send no further request returns that error too.
 #[derive(Debug)]
 pub struct ResumeStore {
     file: StateFile,
@@ -218,12 +218,8 @@ impl ResumeStore {
     }
 
     /// Saves the verdict of a case, and the resources that are still to be deleted.
-    pub(crate) fn record_verdict(
-        &self,
-        run: &CaseResult,
-        created: &CreatedResources,
-    ) -> Result<(), String> {
-        self.update_entry(&run.id, |entry| {
+    pub(crate) fn record_verdict(&self, run: &CaseResult, created: &CreatedResources) {
+        self.note_in_entry(&run.id, |entry| {
             entry.made = created.clone();
             entry.stage = Stage::Judged((&entry.with_kept_findings(run.clone())).into());
             if let Some(failure) = &run.failure {
@@ -233,8 +229,8 @@ impl ResumeStore {
     }
 
     /// Saves a failure of a case that goes on.
-    pub(crate) fn record_failure(&self, id: &str, failure: &Findings) -> Result<(), String> {
-        self.update_entry(id, |entry| entry.keep_findings(failure))
+    pub(crate) fn record_failure(&self, id: &str, failure: &Findings) {
+        self.note_in_entry(id, |entry| entry.keep_findings(failure))
     }
 
     /// Adds to the final result of a case what it has found before. A failure then replaces the saved verdict, which lacks what
@@ -245,8 +241,7 @@ impl ResumeStore {
             None => latest,
         };
         if result.verdict == Verdict::Fail {
-            // The store remembers a write error, and reports it at the end of the run.
-            drop(self.update_entry(&result.id, |entry| entry.keep_failed(&result)));
+            self.note_in_entry(&result.id, |entry| entry.keep_failed(&result));
         }
         result
     }
@@ -257,8 +252,7 @@ impl ResumeStore {
         let mut all = earlier.clone();
         all.add(new);
         if all != earlier {
-            // The store remembers a write error, and reports it at the end of the run.
-            drop(self.update(|state| state.throttles.add(new)));
+            self.note(|state| state.throttles.add(new));
         }
         all
     }
@@ -267,17 +261,13 @@ impl ResumeStore {
     pub fn with_earlier_found(&self, found: Vec<String>) -> Vec<String> {
         let mut all = lock(&self.inner).state.found.clone();
         all.extend(found);
-        // The store remembers a write error, and reports it at the end of the run.
-        drop(self.update(|state| state.found.clone_from(&all)));
+        self.note(|state| state.found.clone_from(&all));
         all.into_iter().collect()
     }
 
     /// Resets a case without a verdict after its clean-up, so that the next invocation restarts it.
-    ///
-    /// # Errors
-    /// The file cannot be written.
-    pub fn reopen(&self, id: &str) -> Result<(), String> {
-        self.update_entry(id, |entry| {
+    pub fn reopen(&self, id: &str) {
+        self.note_in_entry(id, |entry| {
             entry.made = CreatedResources::default();
             entry.stage = Stage::Open;
         })
@@ -309,8 +299,8 @@ impl ResumeStore {
     }
 
     /// Records that the resources of a case were deleted.
-    pub(crate) fn record_cleanup(&self, id: &str) -> Result<(), String> {
-        self.update_entry(id, |entry| {
+    pub(crate) fn record_cleanup(&self, id: &str) {
+        self.note_in_entry(id, |entry| {
             entry.made = CreatedResources::default();
             if matches!(entry.stage, Stage::Begun) {
                 entry.stage = Stage::Open;
@@ -355,6 +345,15 @@ impl ResumeStore {
             self.update(|state| state.finished = true)?;
         }
         Ok(is_complete)
+    }
+
+    fn note_in_entry(&self, id: &str, change: impl FnOnce(&mut CaseProgress)) {
+        self.note(|state| change(state.cases.entry(id.to_owned()).or_default()));
+    }
+
+    /// An update whose error can wait for the end of the run.
+    fn note(&self, change: impl FnOnce(&mut RunProgress)) {
+        drop(self.update(change));
     }
 
     fn update_entry(&self, id: &str, change: impl FnOnce(&mut CaseProgress)) -> Result<(), String> {

@@ -5,6 +5,8 @@ use crate::finding::{Finding, Findings};
 use crate::stored::reason::restore_kinds;
 use crate::verdict::{CaseResult, Verdict};
 
+/// The position of what has happened to a case while it was suspended.
+pub(super) const WHILE_WAITING: &str = "steps/any";
 const NOT_FOUND_AGAIN: &str = "an earlier run of the case has found this";
 
 fn has(findings: &[Finding], finding: &Finding) -> bool {
@@ -45,9 +47,14 @@ impl CaseProgress {
         if forgotten.0.is_empty() || can_wait {
             return latest;
         }
+        // A table is lost between two runs of its case, and not in one.
+        let is_of_a_run = forgotten
+            .0
+            .iter()
+            .any(|it| it.step.position != WHILE_WAITING);
         let reason = match latest.verdict {
             Verdict::Fail => latest.reason.clone().map(|it| it.text),
-            _ => Some(NOT_FOUND_AGAIN.to_owned()),
+            _ => is_of_a_run.then(|| NOT_FOUND_AGAIN.to_owned()),
         };
         all.0.append(&mut forgotten.0);
         latest.failed(all, reason)

@@ -63,6 +63,11 @@ impl TargetIdentity {
         format!("{scheme}://{}", rest.get(host_at..).unwrap_or(rest))
     }
 
+    /// Whether the credentials come from the environment, so that they may be those of another account at each invocation.
+    pub(super) fn is_on_aws(&self) -> bool {
+        self.access_key.is_empty()
+    }
+
     /// The name and value of each field.
     pub fn members(&self) -> [(&'static str, &str); 4] {
         [

@@ -135,6 +135,7 @@ fn create_corpus(corpus: &Path, cases: &[&str]) {
 pub fn lookback(service: &Service, args: &[&str]) -> Invocation {
     let child = crate::program::program()
         .args(args)
+        .envs(service.access_key().map(|it| ("AWS_ACCESS_KEY_ID", it)))
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())

@@ -1,7 +1,7 @@
 //! A service whose clock the test moves between invocations of `lookback`.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 
 use lookback_cases::run::Answer as ParsedAnswer;
 use lookback_client::clock::{self, MovableClock};
@@ -69,6 +69,8 @@ pub struct Service {
     shared: Arc<Shared>,
     clock: MovableClock,
     endpoint: Endpoint,
+    /// The access key of the next invocations, unless that is the usual one.
+    access_key: Mutex<Option<&'static str>>,
 }
 
 impl Service {
@@ -89,7 +91,16 @@ impl Service {
             shared,
             clock,
             endpoint,
+            access_key: Mutex::default(),
         }
+    }
+
+    pub fn use_access_key(&self, key: Option<&'static str>) {
+        *self.access_key.lock().unwrap() = key;
+    }
+
+    pub fn access_key(&self) -> Option<&'static str> {
+        *self.access_key.lock().unwrap()
     }
 
     pub fn url(&self) -> String {

@@ -14,10 +14,15 @@ use crate::report::Report;
 
 /// The command line that reruns a case, without the option that selects the case.
 pub fn command(args: &CheckArgs) -> String {
-    match args.profile {
+    let command = match args.profile {
         // Its cases wait longer than a case may by default, and its model has rate limits.
         Profile::Promises => with_profile(args, args.profile_name()),
         Profile::Smoke | Profile::Gate | Profile::Quick | Profile::Full => without_profile(args),
+    };
+    // Without the file, a case that waits for days is not run, and what it has found is not known.
+    match &args.resume {
+        Some(file) => format!("{command} --resume {}", quote(&path(file))),
+        None => command,
     }
 }
 

@@ -10,6 +10,7 @@ use lookback_cases::resume::invocation;
 use lookback_cases::run::{CaseResult, Options, Shared};
 use lookback_command::{CommandError, Signals, print_diagnostic};
 use lookback_engine::RerunPolicy;
+use lookback_service::aws::Location;
 use lookback_service::owned::Completion;
 use lookback_service::setup::TargetSetup;
 
@@ -49,7 +50,10 @@ impl CheckCommand<'_> {
         let mut options = args.run_options(self.resume_store.clone());
         let mut cases = self.cases.clone();
         if let Some(store) = &self.resume_store {
-            invocation::prepare(store, &*target, &options, &cases, print_diagnostic).await?;
+            let location = Location::new(&args.at.region, &setup.account_description);
+            let account = location.account.as_deref();
+            invocation::prepare(store, &*target, account, &options, &cases, print_diagnostic)
+                .await?;
         } else {
             self.drop_slow_cases(&mut cases, setup.description.movable_clock)?;
         }

@@ -64,8 +64,9 @@ pub async fn run_attempt(
     let store = options.keeper.as_deref();
     if let Some(why) = unmet_requirement(env.target, program, options) {
         let run = CaseResult::ended(&program.id, Verdict::Unsupported, why);
-        // The store remembers a write error, and reports it at the end of the run.
-        drop(store.map(|store| store.record_verdict(&run, &CreatedResources::default())));
+        if let Some(store) = store {
+            store.record_verdict(&run, &CreatedResources::default());
+        }
         return Ok((run, None));
     }
     let mut session = Session::new(env, number, plan);
@@ -172,16 +173,15 @@ async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseResult) -> Cas
     let needs_paced_run = run.verdict != Verdict::Fail
         && options.shared.is_throttled(id)
         && !session.calls.pacer.runs_alone();
-    // The store remembers a write error, and reports it at the end of the run.
     if !needs_paced_run && (has_verdict || !(is_interrupted || store.was_continued(id))) {
-        drop(store.record_verdict(&run, &CreatedResources::of(&session.resources.created)));
+        store.record_verdict(&run, &CreatedResources::of(&session.resources.created));
     }
     let leftovers = clean_up(session.resources.created, target, options).await;
     let run = CaseResult { leftovers, ..run };
     if !has_verdict && (is_interrupted || store.was_continued(id)) {
-        drop(store.reopen(id));
+        store.reopen(id);
     } else if run.leftovers.is_empty() {
-        drop(store.record_cleanup(id));
+        store.record_cleanup(id);
     }
     run
 }

@@ -65,8 +65,7 @@ pub fn save_failure(session: &Session<'_>, failure: &Findings) {
     let is_certain =
         session.attempt.ambiguous_write.is_none() && env.journal.current().late_s() == 0.0;
     if is_certain && program.unspecified.is_none() {
-        // The store remembers a write error, and reports it at the end of the run.
-        drop(store.record_failure(&program.id, failure));
+        store.record_failure(&program.id, failure);
     }
 }
 
