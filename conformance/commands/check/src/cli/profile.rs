@@ -4,6 +4,7 @@ use clap::ValueEnum;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_command::counted;
+use lookback_engine::pool::Pool;
 
 use super::args::CheckArgs;
 use crate::check::Selection;
@@ -14,7 +15,7 @@ const QUICK_WAITS_S: f64 = 61.0;
 /// The quick profile's time limit for polling a status, in seconds.
 const QUICK_POLLS_S: f64 = 15.0;
 
-/// The longest total wait of a case in the profile of the promises, in seconds: a minute before and after one backup, a minute before the next, and some.
+/// The longest total wait of a case in the profile of the promises, in seconds: a minute before and after one backup, and some. It also limits the wait for a job.
 const PROMISES_WAITS_S: f64 = 200.0;
 
 /// The set of cases to run.
@@ -74,6 +75,14 @@ impl CheckArgs {
                 let is_cheap = !case.has_bulk_data() || case.has_shared_table();
                 has_movable_clock && !case.is_slow() && is_cheap
             }
+        }
+    }
+
+    /// Gives the promises one timeline. Their waits are all lower bounds, so a case may continue late.
+    pub fn timed(&self, pool: Pool) -> Pool {
+        match self.profile {
+            Profile::Promises => pool.with_one_timeline(),
+            _ => pool,
         }
     }
 

@@ -1,11 +1,12 @@
 //! Which recovery path a finding of a generated program counts against.
 //!
-//! *Damage* is a lost or wrong item, a backup that is gone too early or too late, or a recovery that is refused, fails, or is of a time
-//! that cannot be recovered. A wrong description or a wrong error is none, and neither is what the live table had wrong before.
+//! *Damage* is a lost or wrong item, an export that its manifests do not lead to, a backup that is gone too early or too late, or a
+//! recovery that is refused, fails, or is of a time that cannot be recovered.
+//! A wrong description or a wrong error is none, and neither is what the live table had wrong before.
 
 use lookback_cases::case::Case;
 use lookback_cases::case::operations::Access;
-use lookback_cases::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, Tier};
+use lookback_cases::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, Tier, Wanted};
 use lookback_cases::run::CaseResult;
 
 /// The first damage of each path, in the order of the steps.
@@ -53,7 +54,8 @@ fn damaged_path(case: &Case, finding: &Finding) -> Option<RecoveryPath> {
                 || is_beyond_window
                 || is_of_listing
                 || has_failed_job
-                || is_of_data;
+                || is_of_data
+                || finding.wanted == Wanted::Manifests;
             is_damage.then_some(path)
         }
         _ => None,

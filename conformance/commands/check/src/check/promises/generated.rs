@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::Case;
 use lookback_cases::finding::RecoveryPath;
-use lookback_cases::program::GENERATED;
+use lookback_cases::program::{Action, GENERATED};
 use lookback_machine::{Feature, OrdinaryPlan, RateKind};
 
 use super::rates::{self, RatePlan};
@@ -136,6 +136,11 @@ impl Generated {
             return None;
         }
         let mut program = script.named(self.id());
+        for step in &mut program.steps {
+            if let Action::Export(export) = step {
+                export.by_manifests = true;
+            }
+        }
         // The first clause gives a case its strength, which must not depend on the step that happens to be the last.
         let path = script.origins.iter().find_map(|it| it.path);
         if let Some(clause) = path.map(RecoveryPath::guarantee_clause) {

@@ -97,13 +97,13 @@ pub fn pool(
 ) -> Pool {
     let jobs = args.job_count(setup.description.movable_clock);
     if let Some((launcher, first)) = setup.started.clone() {
-        return Pool::started(launcher, first, jobs, jobs.min(case_count));
+        return args.timed(Pool::started(launcher, first, jobs, jobs.min(case_count)));
     }
     let factory: TargetFactory = match guarded {
         Some(guarded) => Arc::new(move || guarded.clone()),
         None => setup.factory.clone(),
     };
-    Pool::of_target(factory, jobs)
+    args.timed(Pool::of_target(factory, jobs))
 }
 
 impl Run<'_> {
