@@ -58,6 +58,8 @@ pub enum Feature {
     ProtectedTables,
     /// CreateBackup and DeleteTable may name a table by its ARN too.
     ArnsOfWholeTables,
+    /// ExecuteStatement, which writes by PartiQL.
+    Statements,
 }
 
 /// One line of [`FEATURES`].
@@ -142,6 +144,7 @@ impl Feature {
             Self::RecentRestores => "restores to a recent time",
             Self::InitialSettings => "optional settings of new tables",
             Self::Tags => "tags",
+            Self::Statements => "PartiQL",
             Self::ArnsOfWholeTables => "ARNs in CreateBackup and DeleteTable",
             Self::ProtectedTables => "deletion protection",
             _ => {

@@ -128,7 +128,7 @@ impl OrdinaryPlan {
         ];
         let used = Feature::all().filter(move |feature| !unused.contains(feature));
         used.chain(Feature::OF_SETTINGS)
-            .chain([Feature::ArnsOfWholeTables])
+            .chain([Feature::ArnsOfWholeTables, Feature::Statements])
     }
 
     /// Draws the program. It depends on nothing but the plan. It has no steps if the plan leaves it nothing to do.
@@ -142,7 +142,12 @@ impl OrdinaryPlan {
         state.features.retain(|it| is_usable(it) && !is_avoided(it));
         // A real clock allows one capture for each program, which those of the first shift make best use of.
         let lacks_time = self.wait_s_max.is_some() && position != self.number;
-        if lacks_time || !PATHS.into_iter().any(|path| state.has(path)) {
+        // Such a shift would only repeat the first one.
+        let avoids_nothing = shift.is_some_and(|it| !it.avoids.is_empty())
+            && PATHS
+                .iter()
+                .all(|path| !(is_avoided(path) && self.features.contains(path)));
+        if lacks_time || avoids_nothing || !PATHS.into_iter().any(|path| state.has(path)) {
             return Script::default();
         }
 

@@ -7,7 +7,7 @@ use lookback_cases::case::files::Compress;
 use lookback_cases::case::step::OtherCaller;
 use serde_json::json;
 
-use crate::attribute::{Attribute, Scalar};
+use crate::attribute::{Attribute, Scalar, with_attributes};
 use crate::definition::{CAPACITY_UNITS, Definition, GLOBAL_INDEX, IndexDefinition};
 use crate::object::{ImportEncoding, ImportFormat};
 use crate::operation::Operation::{
@@ -22,7 +22,7 @@ use crate::sample::{
 use crate::selection::{ExportFilter, Expressions};
 use crate::state::expiry::EXPIRES;
 use crate::time::{BAND_S, EXPIRY_WAIT_S, INSTANT_S, PERIOD_S_MIN};
-use crate::write::{ItemAction, ItemWrite, Route};
+use crate::write::{AttributeEdit, ItemAction, ItemWrite, Route};
 use crate::{Feature, Item, Path};
 
 const INDEX_KEYS: [Attribute; 2] = [
@@ -114,6 +114,7 @@ pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
             Await,
             DeleteTable(TABLE),
         ],
+        Feature::Statements => every_statement(),
         Feature::TimeToLive => expiry_of_one_item(),
     }
 }
@@ -330,6 +331,25 @@ fn every_optional_setting() -> Vec<Operation> {
         Configure(TABLE, Setting::ToggleProtection),
         check_present(),
     ]
+}
+
+/// Inserts, updates and deletes an item.
+fn every_statement() -> Vec<Operation> {
+    let values = |number| {
+        [
+            ("v", Scalar::N.plain(number)),
+            ("x", Scalar::S.plain(number)),
+        ]
+    };
+    let edits = values(2).map(|(name, value)| (name, AttributeEdit::Set(value)));
+    let actions = [
+        ItemAction::Put(with_attributes(&key("b"), values(1))),
+        ItemAction::update(key("b"), edits),
+        ItemAction::Delete(key("a")),
+    ];
+    on_plain_table(
+        actions.map(|it| Operation::Write(ItemWrite::new(Route::Statement, TABLE, [it]))),
+    )
 }
 
 fn table_with_every_initial_setting() -> Vec<Operation> {

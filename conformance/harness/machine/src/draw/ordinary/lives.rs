@@ -20,7 +20,7 @@ use crate::operation::Operation::{self, Await, Configure, DeleteBackup, DeleteTa
 use crate::operation::{Import, Name, Overrides, RestoreSource, Setting};
 use crate::random::Random;
 use crate::time::{BAND_S, DAY_S};
-use crate::{Feature, Item, Known};
+use crate::{Feature, Known};
 
 /// How many items a table begins with, and how many its neighbour.
 pub(super) const ITEM_COUNT: usize = 7;
@@ -230,6 +230,9 @@ impl Draw {
     fn settle_in(&mut self, table: Name, succession: Succession) {
         if self.state().has_table(table) {
             self.turn_recovery_on(table);
+            if matches!(succession, Succession::Imported) {
+                self.stock(table, NEIGHBOUR_ITEM_COUNT);
+            }
             return;
         }
         let has_other_keys = matches!(succession, Succession::RecreatedWithOtherKeys);
@@ -249,8 +252,8 @@ impl Draw {
 
     fn import_as(&mut self, name: Name) {
         let pool = self.world.key_pools.first().known("a key schema").clone();
-        let keys = pool.keys.iter().take(ITEM_COUNT);
-        let items: Vec<Item> = keys.map(|key| self.any_item(key)).collect();
+        // No promise is about imports, so their items are too plain to make one fail.
+        let items = self.numbered_items(&pool.schema, ITEM_COUNT as u64, ITEM_COUNT as u64);
         let encoding = ImportEncoding::uncompressed(ImportFormat::Json);
         if let Some(files) = self.upload_items(encoding, &items, ALL_IN_ONE_OBJECT) {
             let import = Import {

@@ -117,7 +117,8 @@ impl WriteKind {
             Route::Transaction { has_token: true } => vec![Feature::Transactions, Feature::Tokens],
             Route::Transaction { has_token: false } => vec![Feature::Transactions],
             Legacy => vec![Feature::LegacyUpdates],
-            Single | Batch | Statement => Vec::new(),
+            Statement => vec![Feature::Statements],
+            Single | Batch => Vec::new(),
         };
         features.extend((manner == ByArn).then_some(Feature::Arns));
         features
@@ -323,7 +324,8 @@ impl Draw {
         key: &Item,
     ) -> Option<ItemAction> {
         let action = match route {
-            Statement => self.statement_action(change, key)?,
+            Statement if !self.can_send_statement(key) => return None,
+            Statement | Legacy => self.action_on_two_scalars(change, key),
             _ => self.action_of(table, change, key)?,
         };
         let result = self.state().predict_change(route, table, &action)?;
@@ -376,22 +378,19 @@ impl Draw {
         })
     }
 
-    /// A statement of PartiQL sets the attributes `v` and `x`.
-    fn statement_action(&mut self, change: Change, key: &Item) -> Option<ItemAction> {
-        if !self.can_send_statement(key) {
-            return None;
-        }
+    /// An action on the attributes `v` and `x`, which the less usual kinds of request can express too.
+    fn action_on_two_scalars(&mut self, change: Change, key: &Item) -> ItemAction {
         let values = [
             ("v", self.any_scalar(Scalar::N)),
             ("x", self.any_scalar(Scalar::S)),
         ];
-        Some(match change {
+        match change {
             Insert => ItemAction::Put(with_attributes(key, values)),
             Delete => ItemAction::Delete(key.clone()),
             _ => ItemAction::update(
                 key.clone(),
                 values.map(|(name, it)| (name, AttributeEdit::Set(it))),
             ),
-        })
+        }
     }
 }
