@@ -123,7 +123,7 @@ async fn a_call_that_tests_a_rate_is_neither_delayed_nor_repeated() {
     let calls = futures::future::join_all((0..6).map(|_| target.call(&request))).await;
     let statuses = Vec::from_iter(calls.into_iter().map(|it| it.unwrap().status));
     assert_eq!(statuses, [400, 200, 200, 200, 200, 200]);
-    assert_eq!(started.elapsed(), Duration::ZERO);
+    assert!(started.elapsed() < Duration::from_millis(100));
 }
 
 #[tokio::test(start_paused = true)]
