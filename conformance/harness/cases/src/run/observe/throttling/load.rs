@@ -1,7 +1,7 @@
 //! The steps `$rates`, which sends patterns of calls within the documented rates, and `$burst`, which exceeds one.
 //!
 //! A throttle in a pattern is *proved* if neither another case nor a jump of the clock can have caused it. Otherwise the pattern is sent
-//! again, with its seconds in real time too. If that is throttled without proof, [it is judged](super) like a throttle of any step.
+//! again, with its seconds in real time too. If it stays throttled without proof, [it is judged](super) like a throttle of any step.
 
 use lookback_client::Request;
 use serde_json::Value;
@@ -22,6 +22,8 @@ use crate::verdict::reason::ReasonKind;
 /// half that time.
 const BURST_S: u16 = 6;
 const BURST_OPERATION: &str = "ListBackups";
+/// For so many seconds, calls are sent again whose throttle other cases may have caused. A run alone has to wait for all of those.
+const RETRIES_S_MAX: f64 = 30.0;
 
 /// What a burst has shown.
 #[derive(Default)]
@@ -97,7 +99,8 @@ impl PatternSender<'_, '_> {
         };
         let is_lasting = later.is_some_and(|it| it.is_within_rate);
         throttle.is_within_rate |= is_lasting;
-        if !throttle.is_within_rate {
+        let first_retry = Moment::now(self.session.env).await?;
+        while !throttle.is_within_rate && self.may_retry(first_retry).await? {
             match self.send_and_prove(pattern).await? {
                 Some(again) => throttle = again,
                 None => return Ok(None),
@@ -119,11 +122,19 @@ impl PatternSender<'_, '_> {
         Ok(Some(throttle))
     }
 
+    /// A case that may move the clock has the service to itself.
+    fn is_alone(&self) -> bool {
+        self.session.calls.pacer.runs_alone || self.session.env.has_movable_clock()
+    }
+
+    async fn may_retry(&self, first_try: Moment) -> Result<bool, Stop> {
+        let now = Moment::now(self.session.env).await?;
+        Ok(now.service_s - first_try.service_s < RETRIES_S_MAX)
+    }
+
     async fn send_and_prove(&mut self, pattern: &RatePattern) -> Result<Option<Throttle>, Stop> {
         let env = self.session.env;
-        // A case that may move the clock has the service to itself.
-        let is_alone = self.session.calls.pacer.runs_alone || env.has_movable_clock();
-        let is_proved = is_alone && (self.waits_in_real_time || !env.may_need_real_time());
+        let is_proved = self.is_alone() && (self.waits_in_real_time || !env.may_need_real_time());
         let mut throttle = self.send(pattern).await?;
         if let Some(throttle) = &mut throttle {
             throttle.is_within_rate |= is_proved;
@@ -165,7 +176,14 @@ impl PatternSender<'_, '_> {
         env.check_offered(&Request::of(BURST_OPERATION, input))?;
         let mut burst = Burst::default();
         if !env.journal.is_replay() {
-            burst = self.burst(input.at("TableName")).await?;
+            let first_try = Moment::now(env).await?;
+            loop {
+                burst = self.burst(input.at("TableName")).await?;
+                let is_unproved = burst.early_throttle.iter().any(|it| !it.is_within_rate);
+                if self.is_alone() || !is_unproved || !self.may_retry(first_try).await? {
+                    break;
+                }
+            }
         }
         // A replay takes these from its recording, which has a throttle only after this flag.
         let has_early_throttle = env
