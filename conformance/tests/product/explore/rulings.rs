@@ -310,6 +310,75 @@ async fn a_change_may_be_refused_for_a_while() {
     assert_eq!(CALL_COUNT.load(Ordering::Relaxed), 4);
 }
 
+/// The causes that fail a Scan with a projection, of a table whose index `by-name` has only the keys. `None` if it is not judged.
+async fn causes_of_scan(index: &str, behaviour: Behaviour) -> Option<Vec<String>> {
+    let key = json!([{ "AttributeName": "pk", "KeyType": "HASH" }]);
+    let projection = json!({ "ProjectionType": "KEYS_ONLY" });
+    let table = json!({
+        "TableName": "${t}",
+        "BillingMode": "PAY_PER_REQUEST",
+        "KeySchema": key,
+        "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "S" }],
+        "GlobalSecondaryIndexes": [{ "IndexName": "by-name", "KeySchema": key, "Projection": projection }],
+    });
+    let input = json!({ "TableName": "${t}", "IndexName": index, "ProjectionExpression": "a" });
+    let scan = ProgramStep {
+        gap_s: 0,
+        operation: "Scan".to_owned(),
+        body: Body::Json(input),
+        reading: Reading::Whole,
+    };
+    let program = Program {
+        tables: vec![table],
+        steps: vec![scan],
+    };
+    let pair = pair(behaviour);
+    let result = pair.run(&program, "scan").await;
+    let differences = result.differences.iter();
+    let failing = differences.filter(|it| pair.known(it).is_none());
+    let causes = Vec::from_iter(failing.map(|it| it.cause.operation.clone()));
+    (result.steps == 2 || !causes.is_empty()).then_some(causes)
+}
+
+#[tokio::test]
+async fn a_scan_may_name_an_attribute_that_its_index_lacks_but_no_unknown_index() {
+    let accepting: Behaviour = |call| match call.operation {
+        "Scan" => response(200, &json!({ "Items": [], "Count": 0, "ScannedCount": 0 })),
+        _ => call.forward(),
+    };
+    assert_eq!(causes_of_scan("by-name", accepting).await.unwrap(), [""; 0]);
+    assert_eq!(
+        causes_of_scan("by-nothing", accepting).await.unwrap(),
+        ["Scan"]
+    );
+}
+
+#[tokio::test]
+async fn a_new_table_may_be_refused_for_a_while_and_for_ever_only_in_a_full_account() {
+    static CALL_COUNT: AtomicUsize = AtomicUsize::new(0);
+    let for_a_while = causes_of_scan("by-name", |call| match call.operation {
+        "CreateTable" if CALL_COUNT.fetch_add(1, Ordering::Relaxed) < 3 => {
+            refused("LimitExceededException")
+        }
+        _ => call.forward(),
+    });
+    assert_eq!(for_a_while.await.unwrap(), [""; 0]);
+    let for_ever = causes_of_scan("by-name", |call| match call.operation {
+        "CreateTable" => refused("LimitExceededException"),
+        _ => call.forward(),
+    });
+    assert_eq!(for_ever.await.unwrap(), ["CreateTable"]);
+    let full = causes_of_scan("by-name", |call| match call.operation {
+        "CreateTable" => refused("LimitExceededException"),
+        "ListTables" => {
+            let names = Vec::from_iter((0..2_500).map(|it| format!("table-{it}")));
+            response(200, &json!({ "TableNames": names }))
+        }
+        _ => call.forward(),
+    });
+    assert_eq!(full.await, None);
+}
+
 /// The causes that fail the probes of recovery programs without `--strict`, and those that are excused.
 async fn failing_and_excused(behaviour: Behaviour) -> [Vec<String>; 2] {
     let mut settings = probe_settings();

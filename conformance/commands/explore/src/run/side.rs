@@ -178,7 +178,7 @@ impl Side {
         self.wait_max
     }
 
-    pub(super) fn note_time_out(&self, what: String) {
+    pub(crate) fn note_time_out(&self, what: String) {
         self.timed_out.get_or_init(|| what);
     }
 

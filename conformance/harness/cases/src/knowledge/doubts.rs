@@ -1,7 +1,5 @@
 //! The section `doubts` of the table: the outcomes that are allowed in place of the model's, for requests with certain members or traits.
 
-use serde_json::Value;
-
 use super::differences::{AnswerKind, DifferingRequest};
 use super::request::{Irregularity, Survey};
 use super::table::{COMMON, Doubt, TABLE};
@@ -14,6 +12,8 @@ pub enum Proviso {
     AtFirst,
     /// The model rejects the transaction in the same way if it has no token.
     InvalidAction,
+    /// The model accepts the read on the table itself, and on the index without its projection.
+    UnprojectedAttribute,
 }
 
 /// Whether `found` is allowed in place of `expected`, if the proviso holds.
@@ -26,6 +26,7 @@ pub fn is_allowed(
     let condition = match proviso {
         Proviso::AtFirst => "at-first",
         Proviso::InvalidAction => "invalid-action",
+        Proviso::UnprojectedAttribute => "unprojected-attribute",
     };
     let mut doubts = doubts_about(operation, expected, found);
     doubts.any(|it| it.conditions == [condition])
@@ -62,19 +63,12 @@ fn holds(condition: &str, call: DifferingRequest<'_>, survey: &Survey<'_>) -> bo
         "null" => survey.irregularities.contains(&Irregularity::Null),
         "empty" => survey.irregularities.contains(&Irregularity::Empty),
         "unknown-member" => survey.irregularities.contains(&Irregularity::UnknownMember),
+        "convertible" => survey.irregularities.contains(&Irregularity::Convertible),
         "other-type" => survey.irregularities.contains(&Irregularity::OtherType),
         "no-object" => survey.irregularities.contains(&Irregularity::NoObject),
         "missing-table" => call.has_missing_table,
         "fault" => survey.fault(call.operation, call.request).is_some(),
         "segments" => call.request.at("TotalSegments").as_u64() > Some(1),
-        "projection" => has_plain_projection(call.request),
         member => survey.members.contains(member),
     }
-}
-
-/// Whether a read names its attributes in one way, and has no option that a global index would reject anyway.
-fn has_plain_projection(request: &Value) -> bool {
-    let has_one_list = request.has("ProjectionExpression") != request.has("AttributesToGet");
-    let selects_them = !request.has("Select") || request.is("Select", "SPECIFIC_ATTRIBUTES");
-    has_one_list && selects_them && *request.at("ConsistentRead") != true
 }

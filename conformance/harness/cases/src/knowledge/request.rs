@@ -37,7 +37,9 @@ pub(super) enum Irregularity {
     /// An empty text, name, list or structure. The value of an attribute may be empty.
     Empty,
     UnknownMember,
-    /// A text, a number or a flag in place of another of these, which DynamoDB may convert. Or an unfit part of an attribute value.
+    /// A value of another type that spells a number or a flag, such as `"1"` or `"yes"`, or a fraction in place of an integer.
+    Convertible,
+    /// Any other text, number or flag in place of a number or a flag. Or an unfit part of an attribute value.
     OtherType,
     /// The whole body is no JSON object.
     NoObject,
@@ -117,9 +119,20 @@ impl<'r> Survey<'r> {
                 self.attribute_values.push(value);
                 return self.visit_attribute_value(value);
             }
-            // Nothing is converted to a list or a structure, or from one.
-            (Kind::Structure(_) | Kind::List { .. } | Kind::Map { .. }, _)
+            // Nothing is converted to a text (record 16.15), to a list or a structure, or from one of the last two.
+            (
+                Kind::String { .. } | Kind::Structure(_) | Kind::List { .. } | Kind::Map { .. },
+                _,
+            )
             | (_, Value::Array(_) | Value::Object(_)) => false,
+            (Kind::Boolean, _) if spells_flag(value) => {
+                return self.note(Irregularity::Convertible);
+            }
+            (Kind::Integer(_) | Kind::Long(_) | Kind::Double | Kind::Timestamp, _)
+                if spells_number(value) =>
+            {
+                return self.note(Irregularity::Convertible);
+            }
             _ => return self.note(Irregularity::OtherType),
         };
         if is_empty {
@@ -145,7 +158,11 @@ impl<'r> Survey<'r> {
                 ("M", Value::Object(all)) => {
                     all.values().for_each(|it| self.visit_attribute_value(it));
                 }
-                _ => self.note_unfit(inner),
+                ("BOOL" | "NULL", _) if spells_flag(inner) => self.note(Irregularity::Convertible),
+                ("S" | "N" | "B" | "BOOL" | "NULL" | "SS" | "NS" | "BS" | "L" | "M", _) => {
+                    self.note_unfit(inner);
+                }
+                _ => self.note(Irregularity::UnknownMember),
             }
         }
     }
@@ -190,6 +207,15 @@ impl<'r> Survey<'r> {
         }
         None
     }
+}
+
+fn spells_flag(value: &Value) -> bool {
+    let is_read_by_model = WireValue::deserialize(&json!({ "BOOL": value })).is_ok();
+    is_read_by_model || *value == 0 || *value == 1
+}
+
+fn spells_number(value: &Value) -> bool {
+    value.is_number() || value.as_str().is_some_and(|it| it.parse::<f64>().is_ok())
 }
 
 /// The name of the innermost fault of an attribute value.

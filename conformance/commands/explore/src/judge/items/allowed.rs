@@ -5,6 +5,7 @@
 //! | a change is refused for a while, and then accepted | it is sent again, and the last response is compared |
 //! | UpdateTable shows a setting before or after the change | the reference service describes the table before and after |
 //! | an invalid action is rejected before a reused token | the reference service gets the transaction without its token |
+//! | a Scan may name an attribute that its index lacks | the reference service gets it without the index, and without the projection |
 //!
 //! The doubts that a request and its two responses settle by themselves are left to `ruling`.
 
@@ -14,7 +15,7 @@ use lookback_cases::json::Json;
 use lookback_cases::knowledge::{self, Proviso, States};
 use lookback_client::wait::grace::Awaited;
 use lookback_protocol::wire::Operation;
-use lookback_traffic::program::ProgramStep;
+use lookback_traffic::program::{ProgramStep, Reading};
 use serde_json::{Value, json};
 
 use super::difference::body;
@@ -25,6 +26,8 @@ use crate::run::side::{CallOutcome, operation_of};
 
 /// The longest that an earlier change was seen to keep another waiting is 82 s (record 20.14).
 const REFUSAL_MAX: Duration = Duration::from_secs(120);
+/// How many tables an account may have in a region, by default (RATE-012).
+const TABLE_QUOTA: usize = 2_500;
 
 impl Lockstep<'_> {
     /// Sends a step to both services. Of the outcomes that are allowed, the one that is nearest to the target's is expected.
@@ -43,6 +46,11 @@ impl Lockstep<'_> {
         }
         if is_allowed(Proviso::InvalidAction, step, &responses) {
             self.expect_invalid_action(step, &mut responses).await;
+        }
+        if is_allowed(Proviso::UnprojectedAttribute, step, &responses)
+            && self.has_only_unprojected_attribute(step).await
+        {
+            responses.expected = responses.found.clone();
         }
         responses
     }
@@ -72,6 +80,54 @@ impl Lockstep<'_> {
                 return patience.succeed();
             }
         }
+        if operation_of(step) == Some(Operation::CreateTable) && self.is_account_full().await {
+            let why = format!("the account has {TABLE_QUOTA} tables, and gets no further one");
+            self.target.note_time_out(why);
+        }
+    }
+
+    async fn is_account_full(self) -> bool {
+        let (mut input, mut count) = (json!({}), 0);
+        while count < TABLE_QUOTA {
+            let listing = ProgramStep {
+                reading: Reading::Outcome,
+                ..immediate_step(Operation::ListTables.name(), input)
+            };
+            let page = body(&self.target.call(&listing).await);
+            let names = page.list("TableNames");
+            count += names.len();
+            match page.text("LastEvaluatedTableName") {
+                Some(last) if !names.is_empty() => {
+                    input = json!({ "ExclusiveStartTableName": last })
+                }
+                _ => break,
+            }
+        }
+        count >= TABLE_QUOTA
+    }
+
+    /// Whether all that is wrong with a Scan is that its projection names an attribute which its index lacks.
+    async fn has_only_unprojected_attribute(self, step: &ProgramStep) -> bool {
+        let input = input_of(step);
+        let without = |members: &[&str]| {
+            let mut rest = input.clone();
+            members.iter().for_each(|it| drop(rest.unset(it)));
+            immediate_step(&step.operation, rest)
+        };
+        let has_projection = input.has("ProjectionExpression") || input.has("AttributesToGet");
+        let of_table = without(&["IndexName", "ExclusiveStartKey"]);
+        // A Scan may filter by any attribute, so the read of the table has settled the filter and the placeholders.
+        let of_index = without(&[
+            "ProjectionExpression",
+            "AttributesToGet",
+            "Select",
+            "FilterExpression",
+            "ExpressionAttributeNames",
+            "ExpressionAttributeValues",
+        ]);
+        has_projection
+            && self.reference.call(&of_table).await.is_ok()
+            && self.reference.call(&of_index).await.is_ok()
     }
 
     /// Expects the rejection that the transaction gets without its token, if that is for an invalid action.
@@ -91,14 +147,13 @@ impl Lockstep<'_> {
 
 /// Whether the two outcomes differ in a way that a doubt allows, if its proviso holds.
 fn is_allowed(proviso: Proviso, step: &ProgramStep, responses: &Responses) -> bool {
-    let Some(error) = responses.found.error() else {
+    let [expected, found] = [&responses.expected, &responses.found].map(|it| match it.error() {
+        Some(name) => Some(knowledge::AnswerKind::Rejected(name)),
+        None => it.is_ok().then_some(knowledge::AnswerKind::Accepted),
+    });
+    let Some((expected, found)) = expected.zip(found) else {
         return false;
     };
-    let expected = match responses.expected.error() {
-        Some(name) => knowledge::AnswerKind::Rejected(name),
-        None => knowledge::AnswerKind::Accepted,
-    };
-    let found = knowledge::AnswerKind::Rejected(error);
     expected != found && knowledge::is_allowed(proviso, &step.operation, expected, found)
 }
 

@@ -149,7 +149,7 @@ fn an_accepted_request_breaks_the_rule_of_its_fault() {
         ),
         (
             json!({ "IndexName": "by-name", "ProjectionExpression": "a" }),
-            DOUBT,
+            "ITEM-048",
         ),
         (
             json!({ "IndexName": "by-name", "ProjectionExpression": "a," }),
@@ -218,6 +218,29 @@ fn a_doubt_allows_only_its_own_outcomes() {
     for (request, expected, found, rule) in [
         (json!({ "Limit": null }), Accepted, not_found, "ITEM-022"),
         (json!({ "Limit": "1" }), malformed, Accepted, DOUBT),
+        (json!({ "Limit": "ten" }), malformed, Accepted, "WIRE-002"),
+        (json!({ "Limit": true }), malformed, Accepted, "WIRE-002"),
+        (json!({ "Limit": true }), malformed, INVALID, DOUBT),
+        (
+            json!({ "ConsistentRead": "yes" }),
+            Accepted,
+            malformed,
+            DOUBT,
+        ),
+        (json!({ "ConsistentRead": 0 }), malformed, Accepted, DOUBT),
+        (
+            json!({ "ConsistentRead": "x" }),
+            malformed,
+            Accepted,
+            "WIRE-002",
+        ),
+        (json!({ "IndexName": 1 }), malformed, INVALID, "WIRE-002"),
+        (
+            json!({ "ExclusiveStartKey": { "pk": { "N": 1 } } }),
+            malformed,
+            Accepted,
+            "WIRE-002",
+        ),
         (json!({ "Limit": [1] }), malformed, Accepted, "WIRE-002"),
         (json!({ "Limit": 1 }), not_found, INVALID, "ERRORS-001"),
         (json!({ "Select": "COUNT" }), not_found, INVALID, DOUBT),
