@@ -10,6 +10,7 @@
 //! | `judge` | chooses the few trials that a defect gets |
 //! | `campaign`, `log` | give the defects to both judges, and keep the verdicts |
 //! | `occasion`, `variants` | let them strike only once, or only beside another table, which must not pass either |
+//! | `earlier` | says whether such a response shows an earlier state, which is lawful |
 //! | `stories` | says whether the report of a defect shows what that has touched |
 //! | `survivors`, `score` | compare the outcomes with the list of survivors, and with `docs/results.md` |
 //!
@@ -21,6 +22,7 @@
 mod campaign;
 mod defect;
 mod durable;
+mod earlier;
 mod judge;
 mod log;
 mod members;

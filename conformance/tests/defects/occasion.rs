@@ -4,11 +4,14 @@
 //! are one chance.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
-use lookback_client::{Answer, Request, Target};
+use lookback_client::access::Access;
+use lookback_client::{Answer, RawAnswer, Request, Target};
 use lookback_launch::unfinished::pending_status;
 use serde_json::{Value, json};
+
+use crate::earlier::Watch;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum When {
@@ -28,7 +31,11 @@ pub struct Strikes {
     pub when: When,
     has_struck: AtomicBool,
     has_begun: AtomicBool,
+    /// Whether a request at which the defect has struck once was repeated, and has then got the right response.
     was_asked_again: AtomicBool,
+    /// The first request at which the defect has struck, with its response.
+    first: OnceLock<(Request, Answer)>,
+    watch: Option<Watch>,
 }
 
 impl Strikes {
@@ -39,13 +46,29 @@ impl Strikes {
         })
     }
 
+    /// For another run, which finds out what the service has shown before this one's strike. `None` unless that was at a read
+    /// which was then repeated.
+    pub fn watching(&self) -> Option<Arc<Self>> {
+        let (read, _) = self.first.get()?;
+        let is_polled =
+            Access::of(&read.operation).is_read() && self.was_asked_again.load(Ordering::Relaxed);
+        is_polled.then(|| {
+            Arc::new(Self {
+                when: self.when,
+                watch: Some(Watch::of(read.clone())),
+                ..Self::default()
+            })
+        })
+    }
+
     pub fn has_struck(&self) -> bool {
         self.has_struck.load(Ordering::Relaxed)
     }
 
-    /// Whether a request at which the defect has struck once was repeated, and has then got the right response.
-    pub fn was_asked_again(&self) -> bool {
-        self.was_asked_again.load(Ordering::Relaxed)
+    /// Whether the changed response has shown nothing but earlier states.
+    pub fn has_shown_earlier_state(&self) -> bool {
+        let watched = self.watch.as_ref().zip(self.first.get());
+        watched.is_some_and(|(watch, (_, changed))| watch.has_seen(changed))
     }
 }
 
@@ -76,13 +99,31 @@ impl Occasion {
         if is_first && self.strikes.when == When::BesideAnotherTable {
             create_neighbour(model).await;
         }
+        self.look(model).await;
         let is_other = |(operation, body): &mut (String, Vec<u8>)| {
             *operation != request.operation || *body != request.body
         };
         self.chances.lock().unwrap().repeated.take_if(is_other);
     }
 
-    /// A poll does not judge a response that says that the service is at work, so its yardstick would fail for another response.
+    /// Call this after each request.
+    pub async fn note_response(&self, model: &dyn Target, request: &Request, answer: &RawAnswer) {
+        if self.strikes.has_struck() {
+            let exchange = || (request.clone(), Answer::new(answer.clone()));
+            self.strikes.first.get_or_init(exchange);
+        }
+        self.look(model).await;
+    }
+
+    async fn look(&self, model: &dyn Target) {
+        if let Some(watch) = &self.strikes.watch
+            && !self.strikes.has_struck()
+        {
+            watch.look(model).await;
+        }
+    }
+
+    /// A poll judges little of a response that says that the service is at work, so its yardstick would fail for another response.
     pub fn is_chance(&self, response: &Value) -> bool {
         let is_single = matches!(self.strikes.when, When::Throughout(_) | When::Once(_));
         !is_single || pending_status(response).is_none()

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use lookback_cases::run::Shared;
 use lookback_client::fault::Shutdown;
 use lookback_client::wrapper::{Pending, Wrapper};
-use lookback_client::{RawAnswer, Request, Target};
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_protocol::error::ErrorCode;
 use serde_json::{Value, json};
 
@@ -41,6 +41,31 @@ pub struct Defective {
 }
 
 impl Defective {
+    async fn respond(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let (model, change) = (&*self.model, self.defect.change);
+        if request.operation != self.defect.operation || change == Change::Forgets {
+            return model.call(request).await;
+        }
+        if change.is_of_request() {
+            let Some(edited) = self.without_member(request) else {
+                return model.call(request).await;
+            };
+            return match (self.occasion.strikes(model, request).await, change) {
+                (false, _) => model.call(request).await,
+                (true, Change::Rejects) => Ok(rejection()),
+                (true, _) => model.call(&edited).await,
+            };
+        }
+        let mut answer = model.call(request).await?;
+        if let Some(body) = self.edited_body(&answer)
+            && self.occasion.is_chance(&parsed(&answer.body))
+            && self.occasion.strikes(model, request).await
+        {
+            answer.body = body;
+        }
+        Ok(answer)
+    }
+
     /// The request without the member, if it has it.
     fn without_member(&self, request: &Request) -> Option<Request> {
         let mut body = parsed(&request.body);
@@ -113,28 +138,11 @@ impl Wrapper for Defective {
             self.shared.interrupted.store(true, Ordering::Relaxed);
         }
         Box::pin(async move {
-            let (model, change) = (&*self.model, self.defect.change);
-            self.occasion.note_request(model, request).await;
-            if request.operation != self.defect.operation || change == Change::Forgets {
-                return model.call(request).await;
-            }
-            if change.is_of_request() {
-                let Some(edited) = self.without_member(request) else {
-                    return model.call(request).await;
-                };
-                return match (self.occasion.strikes(model, request).await, change) {
-                    (false, _) => model.call(request).await,
-                    (true, Change::Rejects) => Ok(rejection()),
-                    (true, _) => model.call(&edited).await,
-                };
-            }
-            let mut answer = model.call(request).await?;
-            if let Some(body) = self.edited_body(&answer)
-                && self.occasion.is_chance(&parsed(&answer.body))
-                && self.occasion.strikes(model, request).await
-            {
-                answer.body = body;
-            }
+            self.occasion.note_request(&*self.model, request).await;
+            let answer = self.respond(request).await?;
+            self.occasion
+                .note_response(&*self.model, request, &answer)
+                .await;
             Ok(answer)
         })
     }

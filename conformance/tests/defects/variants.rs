@@ -8,18 +8,17 @@
 //! | strikes once | strikes at that request and at its repetitions, in every run |
 //! | strikes beside another table | strikes always |
 //!
-//! A poll may pass over a response that shows an earlier state. `earlier_states.txt` has the defects whose responses can be one.
+//! A poll may pass over a response that shows an [earlier state](crate::earlier), and no other.
 //!
 //! A change that a restart forgets has only one variant: the first service of a run forgets it, and no other.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::sync::{Arc, OnceLock};
 
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{RawAnswer, Request, Target};
 use lookback_explore::run::TargetFactory;
-use regex::RegexSet;
 
 use crate::campaign;
 use crate::defect::{self, Change, Defect};
@@ -65,28 +64,26 @@ fn fails(trial: &Trial, defect: &Defect, when: When) -> Option<bool> {
     (has_failed || strikes.has_struck()).then_some(has_failed)
 }
 
-/// Whether the whole command passes although the defect has struck.
+/// Whether the whole command passes although the defect has struck, and has not merely shown an earlier state to a poll.
 fn passes(trial: &Trial, defect: &Defect, when: When) -> bool {
-    let (strikes, conditions) = (Strikes::new(when), conditions(defect, usize::MAX));
-    let target = services(trial, defect, &conditions, strikes.clone());
-    let has_passed = trial.passes(target, conditions) && strikes.has_struck();
-    has_passed && !(strikes.was_asked_again() && may_be_earlier_state(defect))
-}
-
-/// Whether `earlier_states.txt` says that a lawful service may give the changed response before the right one.
-fn may_be_earlier_state(defect: &Defect) -> bool {
-    static PATTERNS: LazyLock<RegexSet> = LazyLock::new(|| {
-        let path = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/tests/defects/earlier_states.txt"
-        );
-        let text = std::fs::read_to_string(path).unwrap();
-        let lines = text
-            .lines()
-            .filter(|it| !it.is_empty() && !it.starts_with('#'));
-        RegexSet::new(lines.map(|it| format!("^(?:{it})$"))).unwrap()
-    });
-    PATTERNS.is_match(&defect.to_string())
+    let run = |strikes: &Arc<Strikes>| {
+        let conditions = conditions(defect, usize::MAX);
+        let target = services(trial, defect, &conditions, strikes.clone());
+        trial.passes(target, conditions) && strikes.has_struck()
+    };
+    let mut strikes = Strikes::new(when);
+    if !run(&strikes) {
+        return false;
+    }
+    // The reads of a watch move the model's clock, and with it the ARNs. So only a second watch is sure to have the right request.
+    for _ in 0..2 {
+        match strikes.watching().filter(run) {
+            Some(watched) if watched.has_shown_earlier_state() => return false,
+            Some(watched) => strikes = watched,
+            None => break,
+        }
+    }
+    true
 }
 
 /// The first chance at which a defect fails a trial by itself.

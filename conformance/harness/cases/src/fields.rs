@@ -20,7 +20,7 @@
 
 mod classes;
 mod compare;
-mod description;
+pub(crate) mod description;
 mod files;
 mod lifetimes;
 mod listings;

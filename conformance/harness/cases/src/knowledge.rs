@@ -29,11 +29,11 @@ mod weight;
 pub use api::{is_number, subjects};
 pub use changes::{States, expect_nearest_state};
 pub use citation::{NeededCall, rule_of_files, rule_of_finding, rule_of_items, rule_of_shrunk};
-pub(crate) use differences::is_unknown_member;
 pub use differences::{
     AnswerKind, DifferingRequest, MemberDeviation, rule_of_operation, rule_of_request,
     ruling_of_error, ruling_of_member, ruling_of_message, ruling_of_outcomes, ruling_of_spelling,
 };
+pub(crate) use differences::{is_unknown_member, row_of_member};
 pub use doubts::{Proviso, is_allowed};
 pub(crate) use loss::rule_of_loss;
 pub use weight::{Strictness, Weight};

@@ -1,12 +1,13 @@
 //! Finds what a request or a response is about: a table, a backup, an export or an import.
 
+use lookback_client::Identities;
 use lookback_client::body::table_name;
 use serde_json::Value;
 
 use crate::json::Json;
 
 /// The field of a response that describes its subject.
-pub(super) fn description(response: &Value) -> &Value {
+pub(crate) fn description(response: &Value) -> &Value {
     let field = response.fields("").find(|it| arn_of(it.1).is_some());
     field.map_or(&Value::Null, |it| it.1)
 }
@@ -36,7 +37,7 @@ pub(super) fn is_pending(status: &Value) -> bool {
 }
 
 /// The ARN of what a description or an entry of a listing is about.
-pub(super) fn arn_of(description: &Value) -> Option<&str> {
+pub(crate) fn arn_of(description: &Value) -> Option<&str> {
     let paths = [
         "/BackupDetails/BackupArn",
         "BackupArn",
@@ -47,14 +48,24 @@ pub(super) fn arn_of(description: &Value) -> Option<&str> {
     paths.iter().find_map(|it| description.text(it))
 }
 
+/// The identities with which a model has the account and the region of this ARN.
+pub(crate) fn identities_of(arn: &str) -> Identities {
+    match *Vec::from_iter(arn.split(':')) {
+        [_, _, _, region, account, _] if account.len() == 12 => {
+            Identities::new(account, "", region)
+        }
+        _ => Identities::default(),
+    }
+}
+
 /// The existing table that a request names.
-pub(super) fn source_table(input: &Value) -> Option<&str> {
+pub(crate) fn source_table(input: &Value) -> Option<&str> {
     let paths = ["SourceTableName", "SourceTableArn", "TableArn", "TableName"];
     paths.iter().find_map(|it| input.text(it)).map(table_name)
 }
 
 /// The table that a request makes or changes.
-pub(super) fn changed_table<'i>(operation: &str, input: &'i Value) -> Option<&'i str> {
+pub(crate) fn changed_table<'i>(operation: &str, input: &'i Value) -> Option<&'i str> {
     let paths = [
         "TargetTableName",
         "/TableCreationParameters/TableName",

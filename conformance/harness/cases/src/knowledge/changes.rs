@@ -132,7 +132,7 @@ pub(crate) fn selector(element: &Value) -> Value {
 }
 
 /// Numbers are compared by value, so that 1 is 1.0.
-fn is_equal(one: &Value, other: &Value) -> bool {
+pub(crate) fn is_equal(one: &Value, other: &Value) -> bool {
     one == other || (one.is_number() && one.as_f64() == other.as_f64())
 }
 

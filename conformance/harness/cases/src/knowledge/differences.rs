@@ -72,9 +72,18 @@ pub struct DifferingRequest<'c> {
 
 /// The path and the row of the member that `pointer` leads to or into. `None` if the API has no such member.
 fn documented_member(operation: &str, pointer: &str) -> Option<(String, &'static KnowledgeRow)> {
-    let path = path_in_response(operation, pointer)?;
-    let row = table::row(Topic::Response, operation, &path)?;
-    (row.class != FieldClass::Undocumented).then_some((path, row))
+    let row = row_of_member(Topic::Response, operation, pointer)?;
+    Some((path_in_response(operation, pointer)?, row))
+}
+
+/// Its row alone, among those of a topic.
+pub(crate) fn row_of_member(
+    topic: Topic,
+    operation: &str,
+    pointer: &str,
+) -> Option<&'static KnowledgeRow> {
+    let row = table::row(topic, operation, &path_in_response(operation, pointer)?)?;
+    (row.class != FieldClass::Undocumented).then_some(row)
 }
 
 /// Whether `pointer` leads to a member of a response that the API does not have.

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use lookback_client::{Identities, Request, Target};
+use lookback_client::{Request, Target};
 use lookback_in_process::model::Model;
 use serde_json::{Value, json};
 
 use super::Shadow;
-use crate::fields::description::{arn_of, description};
+use crate::fields::description::{arn_of, description, identities_of};
 use crate::json::Json;
 use crate::run::Answer;
 use crate::run::observe::env::Env;
@@ -20,13 +20,7 @@ async fn described_arn(env: Env<'_>, input: &Value) -> Option<String> {
 }
 
 fn new_model(table_arn: &str, now_s: f64) -> Box<dyn Target> {
-    let identities = match *Vec::from_iter(table_arn.split(':')) {
-        [_, _, _, region, account, _] if account.len() == 12 => {
-            Identities::new(account, "", region)
-        }
-        _ => Identities::default(),
-    };
-    Box::new(Model::instant(identities, now_s))
+    Box::new(Model::instant(identities_of(table_arn), now_s))
 }
 
 impl Shadow {

@@ -1,185 +1,202 @@
 //! A step that waits passes over the responses before the one that it wants. They may show an earlier state, but not an impossible one.
 //!
-//! | a response that was passed over | is impossible because |
+//! | a response that was passed over | is impossible if |
 //! | --- | --- |
-//! | calls a request invalid that succeeds later | no state of a resource makes these requests invalid |
-//! | describes something without its status | every state has one |
-//! | describes a finished job or backup differently from the last response | these members no longer change |
+//! | any | it calls a request invalid that succeeds later, and that no state of its table makes invalid |
+//! | a description | it lacks its status |
+//! | that of a backup or a job | it differs from the last response in one of the [`members`] that cannot change |
+//! | that of a table or of one of its settings | it differs from the last response in a member that no [state](states) of the table explains |
+//! | a listing | it has one of the [`entries`] that its request excludes, or that describes something wrongly |
 //!
-//! A step that fails has reported its last response, so only one that passes needs this.
+//! The response that ends a wait is judged only in what the step has waited for. So if the next request repeats it, it counts as
+//! passed over too. A step that fails has reported its last response, so only one that passes needs this.
+
+mod entries;
+mod members;
+mod states;
+#[cfg(test)]
+mod tests;
 
 use lookback_client::Request;
+use lookback_client::access::Access;
+use serde_json::Value;
 
-use super::overtime::work_in_progress;
+use self::entries::Listing;
+use self::members::Comparison;
+use self::states::{Change, History};
 use super::session::Session;
+use crate::fields::description::source_table;
 use crate::finding::{Finding, Got, Wanted};
 use crate::journal::Stop;
-use crate::json::Json;
+use crate::json::{Json, body_of};
 use crate::run::Answer;
 
-/// A read whose repetitions are compared.
-struct Read {
-    operation: &'static str,
-    /// Where its response has a status.
-    status: Option<&'static str>,
-    /// Where it has the members that are `fixed` once the work has ended.
-    description: &'static str,
-    fixed: &'static [&'static str],
-}
-
-impl Read {
-    const fn plain(operation: &'static str) -> Self {
-        Self {
-            operation,
-            status: None,
-            description: "",
-            fixed: &[],
-        }
-    }
-}
-
-const READS: [Read; 8] = [
-    Read::plain("ListBackups"),
-    Read::plain("ListExports"),
-    Read::plain("ListImports"),
-    Read::plain("DescribeContinuousBackups"),
-    // Another table may take the name, so nothing is fixed.
-    Read {
-        status: Some("/Table/TableStatus"),
-        ..Read::plain("DescribeTable")
-    },
-    Read {
-        operation: "DescribeBackup",
-        status: Some("/BackupDescription/BackupDetails/BackupStatus"),
-        description: "/BackupDescription",
-        fixed: &[
-            "BackupDetails/BackupArn",
-            "BackupDetails/BackupName",
-            "BackupDetails/BackupType",
-            "SourceTableDetails/TableName",
-            "SourceTableDetails/TableId",
-            "SourceTableDetails/KeySchema",
-        ],
-    },
-    Read {
-        operation: "DescribeExport",
-        status: Some("/ExportDescription/ExportStatus"),
-        description: "/ExportDescription",
-        fixed: &[
-            "ExportArn",
-            "ExportStatus",
-            "TableArn",
-            "TableId",
-            "ClientToken",
-            "S3Bucket",
-            "S3Prefix",
-            "ExportFormat",
-            "ExportType",
-            "ExportTime",
-            "StartTime",
-            "IncrementalExportSpecification",
-        ],
-    },
-    Read {
-        operation: "DescribeImport",
-        status: Some("/ImportTableDescription/ImportStatus"),
-        description: "/ImportTableDescription",
-        fixed: &[
-            "ImportArn",
-            "ImportStatus",
-            "TableArn",
-            "TableId",
-            "ClientToken",
-            "S3BucketSource",
-            "InputFormat",
-            "InputFormatOptions",
-            "InputCompressionType",
-            "TableCreationParameters",
-            "StartTime",
-        ],
-    },
+/// Where the response to each of these operations has the status of its subject.
+const STATUSES: [(&str, &str); 4] = [
+    ("DescribeTable", "/Table/TableStatus"),
+    (
+        "DescribeBackup",
+        "/BackupDescription/BackupDetails/BackupStatus",
+    ),
+    ("DescribeExport", "/ExportDescription/ExportStatus"),
+    ("DescribeImport", "/ImportTableDescription/ImportStatus"),
 ];
 
-/// The repetitions of the last such read in the current step.
-#[derive(Default)]
-pub struct PassedOver {
-    request: Option<Request>,
-    /// Its responses, without those that repeat the one before.
+/// The reads of a table that are valid in all its states.
+const ALWAYS_VALID: [&str; 2] = ["DescribeTable", "DescribeContinuousBackups"];
+
+/// A description or a listing with its responses, without those that repeat the one before.
+struct Repetitions {
+    request: Request,
     answers: Vec<Answer>,
-    /// The first impossible response to an earlier read of the step, with its request and what is wrong with it.
-    found: Option<(Request, Answer, Finding)>,
 }
 
-fn read_of(request: &Request) -> Option<&'static Read> {
-    READS.iter().find(|it| it.operation == request.operation)
+/// The reads of the current step, and the changes that may explain their responses.
+#[derive(Default)]
+pub struct PassedOver {
+    reads: Vec<Repetitions>,
+    /// The position of the last request among them, if it was such a read.
+    last_position: Option<usize>,
+    /// All that the service has accepted since the program began or was resumed.
+    changes: Vec<Change>,
 }
 
 impl PassedOver {
     pub(super) fn note(&mut self, request: &Request, answer: &Answer) {
-        if read_of(request).is_none() {
+        self.last_position = None;
+        match Access::of(&request.operation) {
+            Access::Description | Access::Listing => self.note_read(request, answer),
+            Access::Change if answer.is_ok() => self.changes.push(Change::of(request, answer)),
+            _ => {}
+        }
+    }
+
+    fn note_read(&mut self, request: &Request, answer: &Answer) {
+        let is_same = |it: &Repetitions| {
+            let other = &it.request;
+            other.operation == request.operation
+                && other.caller == request.caller
+                && other.body == request.body
+        };
+        let position = self.reads.iter().position(is_same);
+        self.last_position = position.or(Some(self.reads.len()));
+        match position.and_then(|it| self.reads.get_mut(it)) {
+            Some(read) => read.add(answer),
+            None => self.reads.push(Repetitions {
+                request: request.clone(),
+                answers: vec![answer.clone()],
+            }),
+        }
+    }
+
+    /// Forgets the reads of a step that has passed, except for the response to its last request.
+    fn end_step(&mut self) {
+        let mut reads = std::mem::take(&mut self.reads).into_iter();
+        let Some(mut read) = self.last_position.take().and_then(|it| reads.nth(it)) else {
             return;
-        }
-        let is_same =
-            |last: &Request| last.operation == request.operation && last.body == request.body;
-        if !self.request.as_ref().is_some_and(is_same) {
-            self.end_read();
-            self.request = Some(request.clone());
-        }
-        if self
-            .answers
-            .last()
-            .is_none_or(|last| last.raw.body != answer.raw.body)
-        {
+        };
+        read.answers = Vec::from_iter(read.answers.pop());
+        (self.reads, self.last_position) = (vec![read], Some(0));
+    }
+}
+
+impl Repetitions {
+    fn add(&mut self, answer: &Answer) {
+        let last = self.answers.last();
+        if last.is_none_or(|it| it.raw.body != answer.raw.body) {
             self.answers.push(answer.clone());
         }
     }
 
-    /// Compares the responses to the last read with the one that has ended its repetitions.
-    fn end_read(&mut self) {
-        let mut answers = std::mem::take(&mut self.answers);
-        let (Some(request), Some(last)) = (self.request.take(), answers.pop()) else {
-            return;
-        };
-        let finding = |earlier: &Answer| read_of(&request)?.finding(earlier, &last);
-        let impossible = answers.into_iter().find_map(|it| Some((finding(&it)?, it)));
-        if let Some((finding, answer)) = impossible {
-            self.found.get_or_insert((request, answer, finding));
-        }
+    /// The first impossible response, with its request and what is wrong with it.
+    fn impossible(&self, history: History<'_>) -> Option<(Request, Answer, Finding)> {
+        let (last, others) = self.answers.split_last()?;
+        others.iter().find_map(|earlier| {
+            let finding = finding(&self.request, earlier, last, history)?;
+            Some((self.request.clone(), earlier.clone(), finding))
+        })
     }
 }
 
-impl Read {
-    fn finding(&self, earlier: &Answer, last: &Answer) -> Option<Finding> {
-        let is_invalid = |it: &Answer| it.error() == Some("ValidationException");
-        if is_invalid(earlier) && !is_invalid(last) {
-            return Some(Finding::rejection(self.operation, earlier));
-        }
-        let status = self.status.filter(|_| earlier.is_ok())?;
-        if earlier.at(status).is_none() {
-            return Some(Finding::at(status, Wanted::words("a status"), Got::Nothing));
-        }
-        let has_ended = |it: &Answer| it.is_ok() && work_in_progress(self.operation, it).is_none();
-        // A deleted backup may be described with fewer members.
-        let is_deleted = earlier.is(status, "DELETED") || last.is(status, "DELETED");
-        if !has_ended(earlier) || !has_ended(last) || is_deleted {
-            return None;
-        }
-        let mut pointers = self
-            .fixed
-            .iter()
-            .map(|it| format!("{}/{it}", self.description));
-        let pointer = pointers.find(|it| earlier.at(it) != last.at(it))?;
-        let wanted = Wanted::words("the same as in the later description");
-        Some(Finding::at(&pointer, wanted, Got::of(earlier.at(&pointer))))
+/// What makes an `earlier` response to a read impossible, given the `last` one.
+fn finding(
+    read: &Request,
+    earlier: &Answer,
+    last: &Answer,
+    history: History<'_>,
+) -> Option<Finding> {
+    let (operation, input) = (read.operation.as_str(), body_of(read));
+    let listing = Listing::of(operation);
+    let table = table_of(&input).filter(|_| !listing.is_some_and(Listing::is_of_recoveries));
+    if is_invalid(earlier) && !is_invalid(last) {
+        let depends_on_state = table.filter(|_| !ALWAYS_VALID.contains(&operation));
+        let may_be_invalid = depends_on_state.is_some_and(|table| {
+            let states = history.replay(read, table);
+            states.is_none_or(|it| it.iter().any(is_invalid))
+        });
+        return (!may_be_invalid).then(|| Finding::rejection(operation, earlier));
     }
+    let shown = earlier.json.as_ref().filter(|_| earlier.is_ok())?;
+    let status = STATUSES.iter().find(|it| it.0 == operation).map(|it| it.1);
+    if let Some(pointer) = status.filter(|it| !shown.has(it)) {
+        let wanted = Wanted::words("a status");
+        return Some(Finding::at(pointer, wanted, Got::Nothing));
+    }
+    let later = last.json.as_ref().filter(|_| last.is_ok())?;
+    let of_listing = listing.and_then(|it| it.finding(&input, shown, later, history));
+    of_listing.or_else(|| match (table, status) {
+        (Some(table), _) => finding_of_table(read, table, shown, later, history),
+        (None, Some(_)) => Comparison::new(operation, shown, later, history).of_one_state(""),
+        (None, None) => None,
+    })
+}
+
+fn finding_of_table(
+    read: &Request,
+    table: &str,
+    shown: &Value,
+    later: &Value,
+    history: History<'_>,
+) -> Option<Finding> {
+    let comparison = Comparison::new(&read.operation, shown, later, history);
+    // The replay has no copies, so it cannot describe them.
+    if read.operation == "DescribeTable" && history.is_copy(table) {
+        let has_one_state = history.is_unchanged(table);
+        return has_one_state.then(|| comparison.of_copy())?;
+    }
+    // Most polls only see a status change, and need no replay.
+    comparison.of_one_state("")?;
+    let states = history.replay(read, table)?;
+    let accepted = states.into_iter().filter(Answer::is_ok);
+    let states = Vec::from_iter(accepted.filter_map(|it| it.json));
+    (!states.is_empty()).then(|| comparison.of_states(&states))?
+}
+
+/// The table that a request is about.
+fn table_of(input: &Value) -> Option<&str> {
+    let of_arn = input.text("ResourceArn");
+    source_table(input).or(of_arn.map(lookback_client::body::table_name))
+}
+
+fn is_invalid(answer: &Answer) -> bool {
+    answer.error() == Some("ValidationException")
 }
 
 /// Records a failure if a step has passed only because it has passed over an impossible response. Call it after each step.
 pub fn judge_passed_over(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
-    session.calls.passed_over.end_read();
-    let impossible = session.calls.passed_over.found.take();
-    let is_judged = outcome.is_ok() && session.env.program.unspecified.is_none();
-    let Some((request, answer, finding)) = impossible.filter(|_| is_judged) else {
+    let noted = &mut session.calls.passed_over;
+    if outcome.is_err() || session.env.program.unspecified.is_some() {
+        (noted.reads, noted.last_position) = (Vec::new(), None);
+        return;
+    }
+    let history = History {
+        changes: &noted.changes,
+        is_complete: session.attempt.ambiguous_write.is_none(),
+        prefix: &session.resources.prefix,
+    };
+    let impossible = noted.reads.iter().find_map(|it| it.impossible(history));
+    noted.end_step();
+    let Some((request, answer, finding)) = impossible else {
         return;
     };
     let operation = request.operation.clone();
