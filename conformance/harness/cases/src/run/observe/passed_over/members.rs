@@ -216,13 +216,15 @@ impl<'c> Comparison<'c> {
             return leads_to(status, later) || (may_go_back && leads_to(later, status));
         }
         let is_pending = |it: Option<&str>| it.is_some_and(|it| it.ends_with("ING"));
-        // The model changes some settings at once, such as TTL.
         let mut statuses = member.states.iter().flatten().map(|it| it.as_str());
-        let has_changed_at_once = member.has_changed() && !statuses.any(is_pending);
-        let may_be_at_work = self.operation == "DescribeTable" || has_changed_at_once;
-        member.has_had(earlier)
-            || (may_be_at_work && is_pending(status))
-            || (is_pending(later) && member.states.is_empty())
+        let may_be_at_work = match member.name {
+            "TableStatus" | "IndexStatus" => is_pending(status),
+            // That of the encryption or the warm throughput (records 10.22, 20.14).
+            "Status" => status == Some("UPDATING"),
+            // The model changes some settings at once, such as TTL.
+            _ => is_pending(status) && member.has_changed() && !statuses.any(is_pending),
+        };
+        member.has_had(earlier) || may_be_at_work || (is_pending(later) && member.states.is_empty())
     }
 }
 
