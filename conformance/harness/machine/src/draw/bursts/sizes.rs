@@ -76,8 +76,8 @@ impl Draw {
         items
     }
 
-    /// Replaces the largest item, and exports that change incrementally. The record holds the old and the new image, so it exceeds the
-    /// item size limit.
+    /// Replaces the largest item, and exports that change incrementally, in each format. The record holds the old and the new image,
+    /// so it exceeds the item size limit.
     fn replace_largest_item(&mut self, table: Name, mut item: Item) {
         if !self.has(Feature::IncrementalExports) {
             return;
@@ -90,6 +90,9 @@ impl Draw {
         self.save_quiet_instant(PERIOD_S_MIN);
         let export = Export::plain(table, ExportScope::between(from, from + 1));
         self.apply(Operation::Export(export));
+        if self.has(Feature::IonExports) {
+            self.apply(Operation::Export(export.in_format(ImportFormat::Ion)));
+        }
     }
 
     /// Takes `count` small items through every kind of recovery, and through an import in one format.
