@@ -354,9 +354,9 @@ pub fn trials(mutants: &'static [Mutant]) -> Vec<Trial> {
         let expected = [
             r#"one-minute-window: kept ["a backup that is weeks old"]"#,
             r#"survival: kept ["a backup after the expiry of a SYSTEM backup", "a backup long after its table's deletion"]"#,
-            "system-backup-expiry: not judged: needs a clock that can be moved []",
-            "point-in-time-recovery: not judged: needs a clock that can be moved []",
-            "exports: not judged: needs --max-wait 787, or a clock that can be moved []",
+            r#"system-backup-expiry: kept for the first minutes; 35 days need a movable clock ["the last hours of a SYSTEM backup", "the SYSTEM backup of a table that is weeks old", "whether it lasts until that expiry"]"#,
+            "point-in-time-recovery: not judged: needs --max-wait 695, or a movable clock []",
+            r#"exports: kept in part; an export of an earlier time needs --max-wait 787, or a movable clock ["exports of a table that is weeks old"]"#,
         ];
         assert_eq!(
             Vec::from_iter(remarks(&correct, Clock::Real).lines()),

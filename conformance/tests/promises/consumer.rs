@@ -155,3 +155,22 @@ fn a_history_gets_past_the_calls_that_only_accompany_its_path() {
         assert_eq!(verdict(&service, id), Verdict::Pass, "{operations}");
     }
 }
+
+#[test]
+fn a_rejected_setting_is_reported_and_leaves_the_row_kept() {
+    let service =
+        mutant("no-indexes", "").handles(|model, call| match call.has("GlobalSecondaryIndexes") {
+            true => Reply::error("ValidationException", "no"),
+            false => model.forward(&call),
+        });
+    let row = row(&service, MINUTE, Clock::Real);
+    assert_eq!(cell(&row), "kept");
+    assert!(
+        row.seen.iter().any(|it| it.contains("CreateTable")),
+        "{row:?}"
+    );
+    assert!(
+        row.left_out.iter().any(|it| it.contains("indexes")),
+        "{row:?}"
+    );
+}

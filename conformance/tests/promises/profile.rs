@@ -140,8 +140,5 @@ pub fn row(subject: &dyn Subject, index: usize, clock: Clock) -> PromiseRow {
 
 /// The cell of a row.
 pub fn cell(row: &PromiseRow) -> String {
-    match &row.reason {
-        Some(reason) => format!("{}: {reason}", row.answer.word()),
-        None => row.answer.word().to_owned(),
-    }
+    row.in_words()
 }

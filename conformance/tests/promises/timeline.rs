@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use lookback_cases::finding::Verdict;
 use lookback_cases::margins::{BAND_S, INSTANT_S, NO_LAG_WAIT_S};
 use lookback_check::check::Promise;
+use lookback_check::report::promises::Answer;
 use lookback_client::{Need, Target, Unreachable};
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
@@ -59,4 +60,15 @@ fn a_stale_export_is_found_although_the_service_lags() {
     let stale = mutant("stale", "").on(EXPORT).ignores("ExportTime");
     let cell = cell(&row(&stale, EXPORTS, Clock::Real));
     assert_eq!(cell, "broken: later writes are in it");
+}
+
+#[test]
+fn a_row_says_how_far_a_real_clock_has_shown_it_to_be_kept() {
+    let row = row(&correct(), SYSTEM_BACKUP, Clock::Real);
+    assert_eq!(
+        cell(&row),
+        "kept for the first minutes; 35 days need a movable clock"
+    );
+    assert_eq!(row.answer, Answer::NotJudged);
+    assert!(!row.left_out.is_empty());
 }

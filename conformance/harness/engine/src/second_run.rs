@@ -14,6 +14,8 @@
 //! | passed, but was saved for a failure that comes and goes | as often as its file says | the first failure counts |
 //! | differs from a known loss only in its size | up to five times | it is expected if the size varies by chance ([`recount`]) |
 //!
+//! On a real clock, no explanation repeats a wait, and on [one timeline](crate::pool::Pool::with_one_timeline) only a paced run does.
+//!
 //! Within one run, the runner starts again after a write that may have been applied twice. Beside a baseline, the
 //! [trial](crate::baseline) repeats what differs.
 
@@ -37,6 +39,8 @@ use explanation::Recheck;
 
 /// On a real clock, programs that wait longer than this run again together, so that their waits overlap.
 const SEQUENTIAL_WAIT_S_MAX: f64 = 10.0;
+/// An explanation changes no verdict, so it is not worth more real time than this.
+const EXPLANATION_WAIT_S_MAX: f64 = 3.0;
 /// The least time that all second runs get together.
 const BUDGET_S_MIN: f64 = 120.0;
 /// After so many results have stayed unexpected, the run has failed anyway.
@@ -107,9 +111,7 @@ impl Budget {
             SecondRunReason::Throttle | SecondRunReason::FlakyCase => true,
             SecondRunReason::Crash => has_time || !waits_long,
             SecondRunReason::NoVerdict => has_time,
-            SecondRunReason::OtherVerdict => has_time && may_still_pass,
-            // An explanation changes no verdict, so it is not worth a long wait.
-            SecondRunReason::Failure => has_time && may_still_pass && !waits_long,
+            SecondRunReason::OtherVerdict | SecondRunReason::Failure => has_time && may_still_pass,
         }
     }
 }
@@ -146,6 +148,20 @@ impl Engine {
         !self.pool.has_movable_clock && program.waits_s() > SEQUENTIAL_WAIT_S_MAX
     }
 
+    /// Whether a second run would repeat more real waits than it is worth. On one timeline, the polls of the first run count too.
+    fn repeats_too_much(&self, reason: SecondRunReason, ended: &Ended<'_>) -> bool {
+        let waits_s = match self.pool.has_one_timeline {
+            true => ended.run.result.took_s.max(ended.program.waits_s()),
+            false => ended.program.waits_s(),
+        };
+        match reason {
+            _ if self.pool.has_movable_clock => false,
+            SecondRunReason::Throttle | SecondRunReason::FlakyCase => false,
+            SecondRunReason::Failure => waits_s > EXPLANATION_WAIT_S_MAX,
+            _ => self.pool.has_one_timeline && waits_s > SEQUENTIAL_WAIT_S_MAX,
+        }
+    }
+
     /// Gives each program the second run that the table has for it, the shortest first.
     pub(crate) async fn run_again(
         &self,
@@ -164,7 +180,9 @@ impl Engine {
         let mut together = Vec::new();
         for (reason, ended) in queue {
             let waits_long = self.waits_long(ended.program);
-            if self.options.is_interrupted() || !budget.allows(reason, waits_long) {
+            let is_allowed =
+                budget.allows(reason, waits_long) && !self.repeats_too_much(reason, ended);
+            if self.options.is_interrupted() || !is_allowed {
                 self.withdraw_throttled_pass(&mut ended.run.result);
             } else if waits_long
                 && matches!(

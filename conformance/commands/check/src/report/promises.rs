@@ -5,8 +5,8 @@
 //! | a case | the promise is |
 //! | --- | --- |
 //! | has a [breach](breach) on strong evidence | broken |
-//! | that is not optional uses an operation that the service lacks | not offered |
-//! | was stopped by another defect or a time-out | not judged, which gives status 3 |
+//! | that is not optional uses an operation that the service lacks, and no ordinary history has passed | not offered |
+//! | was stopped by another defect or a time-out, other than an optional one whose set-up was rejected | not judged, which gives status 3 |
 //! | that is not optional needs what the test setup lacks, such as a movable clock | not judged, which gives status 3 if no other case has judged a part of it |
 //!
 //! Otherwise the promise is kept, and its row names the optional cases that were left out. Of several cases with the same answer, the
@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::{Finding, RecoveryPath, Verdict};
+use lookback_cases::finding::{Finding, RecoveryPath, StepKind, Tier, Verdict, Wanted};
 use lookback_cases::verdict::Throttles;
 use lookback_cases::verdict::reason::{Prerequisite, Reason, ReasonKind};
 use lookback_cases::words;
@@ -86,6 +86,9 @@ pub struct PromiseRow {
     /// How it is broken, why it is not judged or not offered, or in which way it is kept.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// How far a promise is kept that is not judged as a whole.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shown: Option<String>,
     /// The id of the case that has broken it, or that another defect or a time-out has stopped.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub case: Option<String>,
@@ -115,13 +118,17 @@ pub(super) struct StoredRow {
     id: String,
     answer: Answer,
     reason: Option<String>,
+    shown: Option<String>,
 }
 
 impl StoredRow {
     /// `None` if this release does not know the promise.
     pub(super) fn into_row(self) -> Option<PromiseRow> {
         let promise = Promise::all().iter().find(|it| it.id == self.id)?;
-        Some(PromiseRow::new(promise, self.answer, self.reason))
+        Some(PromiseRow {
+            shown: self.shown,
+            ..PromiseRow::new(promise, self.answer, self.reason)
+        })
     }
 }
 
@@ -133,6 +140,7 @@ impl PromiseRow {
             clauses: &promise.clauses,
             answer,
             reason,
+            shown: None,
             case: None,
             left_out: Vec::new(),
             seen: Vec::new(),
@@ -153,6 +161,7 @@ impl PromiseRow {
         self.answer = answer;
         self.reason = Some(reason);
         self.case = case.map(str::to_owned);
+        self.shown = None;
         self.left_out.clear();
         self.is_partly_kept = false;
     }
@@ -179,6 +188,8 @@ enum PromiseSign {
     LeftOut(String),
     /// A longer `--max-wait` would judge it.
     Hurried(String),
+    /// Only a movable clock or `--resume` would.
+    TakesDays(String),
     Kept,
 }
 
@@ -190,14 +201,15 @@ impl PromiseSign {
             Self::Stopped(_) => 2,
             Self::LeftOut(_) => 3,
             Self::Hurried(_) => 4,
-            Self::Kept => 5,
+            Self::TakesDays(_) => 5,
+            Self::Kept => 6,
         }
     }
 
     fn has_not_run(&self) -> bool {
         matches!(
             self,
-            Self::NotOffered(_) | Self::LeftOut(_) | Self::Hurried(_)
+            Self::NotOffered(_) | Self::LeftOut(_) | Self::Hurried(_) | Self::TakesDays(_)
         )
     }
 }
@@ -236,10 +248,21 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     let mut sample = Vec::from_iter(&promise.sample);
     // A short case tells a failure best.
     sample.sort_by_key(|it| is_long(it));
-    for sampled in sample {
-        match shown(corpus, report, promise, sampled) {
+    let signs = sample
+        .into_iter()
+        .map(|it| (it, shown(corpus, report, promise, it)));
+    let signs = Vec::from_iter(signs);
+    let has_kept_history = signs
+        .iter()
+        .any(|(sampled, sign)| *sign == PromiseSign::Kept && is_long(sampled));
+    for (sampled, sign) in signs {
+        match sign {
             shown if sampled.is_optional && shown.has_not_run() => {
                 left_out.push(sampled.about.clone())
+            }
+            // The path works, so this case lacks something else.
+            PromiseSign::NotOffered(why) if has_kept_history => {
+                left_out.push(format!("{} ({why})", sampled.about))
             }
             PromiseSign::Broken(mut how)
                 if let Some(when) = &sampled.when
@@ -253,14 +276,16 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     }
     // A short case may only count its wrong items, where the ordinary history says what they have in common.
     let cause = counted.iter().find_map(|(sampled, shown)| match shown {
-        PromiseSign::Broken(how) if !how.is_count && sampled.when.is_none() => {
+        PromiseSign::Broken(how)
+            if !how.is_count && !is_of_manifests(&how.finding) && sampled.when.is_none() =>
+        {
             Some(how.words.clone())
         }
         _ => None,
     });
     let has_kept_part = counted.iter().any(|(_, shown)| *shown == PromiseSign::Kept);
     let deciding = counted.into_iter().min_by_key(|(_, shown)| shown.rank());
-    let (mut breach, mut is_vague) = (None, false);
+    let (mut breach, mut is_vague, mut shown) = (None, false, None);
     let (answer, reason, case) = match deciding {
         Some((it, PromiseSign::Broken(how))) => {
             breach = Some(how.finding);
@@ -269,6 +294,14 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
             (Answer::Broken, Some(words), Some(&*it.case))
         }
         Some((it, PromiseSign::Stopped(why))) => (Answer::NotJudged, Some(why), Some(&*it.case)),
+        Some((it, PromiseSign::Hurried(why))) if has_kept_history => {
+            shown = Some("kept in part".to_owned());
+            (Answer::NotJudged, Some(format!("{} {why}", it.about)), None)
+        }
+        Some((_, PromiseSign::TakesDays(why))) => {
+            shown = has_kept_history.then(|| "kept for the first minutes".to_owned());
+            (Answer::NotJudged, Some(why), None)
+        }
         Some((_, PromiseSign::LeftOut(why) | PromiseSign::Hurried(why))) => {
             (Answer::NotJudged, Some(why), None)
         }
@@ -279,19 +312,45 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
         }
         None => (Answer::NotJudged, None, None),
     };
-    if answer != Answer::Kept {
+    if answer != Answer::Kept && shown.is_none() {
         left_out.clear();
     }
-    let seen = choices(report, promise, false).into_iter();
+    let choices = choices(report, promise, false)
+        .into_iter()
+        .map(str::to_owned);
+    let mut seen = Vec::from_iter(choices);
+    seen.extend(further_defect(report, promise, answer, breach.as_deref()));
     PromiseRow {
+        shown,
         case: case.map(str::to_owned),
         left_out,
-        seen: seen.map(str::to_owned).collect(),
+        seen,
         is_partly_kept: answer == Answer::NotJudged && case.is_none() && has_kept_part,
         breach,
         is_vague,
         ..PromiseRow::new(promise, answer, reason)
     }
+}
+
+fn is_of_manifests(finding: &Finding) -> bool {
+    finding.wanted == Wanted::Manifests
+}
+
+/// What the cases of a row have found, and its cell does not say: manifests that lead nowhere, or a defect that they have got past.
+fn further_defect(
+    report: &Report,
+    promise: &Promise,
+    answer: Answer,
+    breach: Option<&Finding>,
+) -> Option<String> {
+    let runs = promise.sample.iter().filter_map(|it| run_of(report, it));
+    let mut findings = runs.flat_map(CaseReport::findings);
+    let further = match breach {
+        Some(breach) => findings.find(|it| is_of_manifests(it) && !is_of_manifests(breach)),
+        None => findings
+            .find(|it| answer == Answer::Kept && it.tier().is_some() && !breach::is_harmless(it)),
+    };
+    further.map(words::cause)
 }
 
 /// What the service has chosen where a promise leaves it a choice: those that are the reason of its row, or else the others.
@@ -367,12 +426,36 @@ fn shown(corpus: &Corpus, report: &Report, promise: &Promise, sampled: &Sampled)
         (Verdict::Fail, _) if findings.iter().all(|it| breach::is_harmless(it)) => {
             PromiseSign::Kept
         }
+        // A defect of a call that only prepares the table hides nothing if all items were compared, and were right.
+        (Verdict::Fail, _)
+            if run.trail.calls.is_complete && !findings.iter().any(is_about_items) =>
+        {
+            PromiseSign::Kept
+        }
+        (Verdict::Fail, _) if sampled.is_optional && lacks_setting(&findings) => {
+            PromiseSign::LeftOut(String::new())
+        }
         (Verdict::Fail, _) => PromiseSign::Stopped(other_defect(run, &findings)),
         (Verdict::Pending, _) => {
             PromiseSign::LeftOut("a later run with --resume finishes it".to_owned())
         }
         (verdict, reason) => without_verdict(case, verdict, &reason, report.target.name == "aws"),
     }
+}
+
+/// Whether a finding is about items that are wrong, or were not compared.
+fn is_about_items(finding: &&Finding) -> bool {
+    finding.tier().is_none_or(|it| it == Tier::Data)
+}
+
+/// Whether a case has only failed to give a table the settings that it is about.
+fn lacks_setting(findings: &[&Finding]) -> bool {
+    let operations = ["CreateTable", "UpdateTable", "UpdateContinuousBackups"];
+    let is_rejected = |it: &&Finding| {
+        it.is_wrong_rejection()
+            && (it.step.kind == StepKind::Preparation || operations.contains(&it.operation()))
+    };
+    findings.iter().any(is_rejected) && !findings.iter().any(|it| it.shows_wrong_items())
 }
 
 fn other_defect(run: &CaseReport, findings: &[&Finding]) -> String {
@@ -396,13 +479,11 @@ fn without_verdict(case: &Case, verdict: Verdict, reason: &Reason, is_aws: bool)
             if case.waits_s() <= REAL_WAIT_S_MAX && !case.needs.contains(&Need::MovableClock) =>
         {
             let wait_s = case.waits_s().ceil();
-            PromiseSign::Hurried(format!(
-                "needs --max-wait {wait_s}, or a clock that can be moved"
-            ))
+            PromiseSign::Hurried(format!("needs --max-wait {wait_s}, or a movable clock"))
         }
-        ReasonKind::Missing(Prerequisite::MovableClock) => left_out(match is_aws {
-            true => "takes 35 days (--resume)",
-            false => "needs a clock that can be moved",
+        ReasonKind::Missing(Prerequisite::MovableClock) => PromiseSign::TakesDays(match is_aws {
+            true => "35 days need --resume".to_owned(),
+            false => "35 days need a movable clock".to_owned(),
         }),
         ReasonKind::Missing(_) => left_out(reason),
         _ => PromiseSign::Stopped(words::plain_names(reason)),

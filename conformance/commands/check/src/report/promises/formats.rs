@@ -19,10 +19,12 @@ pub const MARKS: (&str, &str) = ("<!-- promises:begin -->\n", "<!-- promises:end
 const COLUMNS_MIN: usize = 100;
 
 impl PromiseRow {
-    fn in_words(&self) -> String {
-        match &self.reason {
-            Some(reason) => format!("{}: {reason}", self.answer.word()),
-            None => self.answer.word().to_owned(),
+    /// Its cell.
+    pub fn in_words(&self) -> String {
+        match (&self.shown, &self.reason) {
+            (Some(shown), Some(reason)) => format!("{shown}; {reason}"),
+            (None, Some(reason)) => format!("{}: {reason}", self.answer.word()),
+            (_, None) => self.answer.word().to_owned(),
         }
     }
 

@@ -143,7 +143,7 @@ fn add_gaps(row: &mut PromiseRow, all: &[&Recoveries<'_>], programs: &[Ran<'_>])
             let why = other_defect(run, &run.findings());
             row.overrule(Answer::NotJudged, why, Some(&case.id));
         }
-        _ if row.answer != Answer::Kept => {}
+        _ if row.answer != Answer::Kept && row.shown.is_none() => {}
         _ if planned_count == 0 => row.overrule_as_untried(),
         _ => {
             row.left_out.extend(left_out_features(programs));
