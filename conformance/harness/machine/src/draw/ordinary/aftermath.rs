@@ -10,8 +10,10 @@ use crate::time::{DAY_S, HOUR_S};
 
 /// How long before a SYSTEM backup may expire it is looked for. The machine relies on one only while it will last for two more jobs.
 const EXPIRY_MARGIN_S: i64 = 3 * HOUR_S;
-/// How many SYSTEM backups of a program are followed to their end.
-const FOLLOWED_COUNT: usize = 3;
+/// How many of the latest SYSTEM backups of a program are followed to their end, beside one earlier one.
+const FOLLOWED_LATEST_COUNT: usize = 2;
+/// A SYSTEM backup that has this long to live outlasts the usual waits of a round.
+const LASTING_S: i64 = 10 * DAY_S;
 /// How many on-demand backups are restored right after the deletion of the tables.
 const RESTORED_COUNT: usize = 3;
 
@@ -36,6 +38,10 @@ impl Draw {
         tables.push(table);
         for table in self.rng.shuffled(tables) {
             self.end_life(table);
+            if !self.has_lasting_system_backup() {
+                // With a short recovery period, it may not outlast the waits below.
+                self.restore_backups(self.state().system_backups().pop());
+            }
             if self.rng.chance(50) {
                 self.wait_between(DAY_S, 4 * DAY_S);
             }
@@ -63,6 +69,13 @@ impl Draw {
         self.outlast_table(table);
     }
 
+    /// Whether the latest SYSTEM backup is far from its expiry.
+    pub(super) fn has_lasting_system_backup(&self) -> bool {
+        let state = self.state();
+        let latest = state.system_backups().pop();
+        latest.and_then(|it| state.backup(it).remaining_life_s(state.now)) > Some(LASTING_S)
+    }
+
     /// Later exports, and the deletion of its table, must have left the files of an export alone.
     fn reread_an_export(&mut self) {
         let mut numbers: Vec<Number> = (0..self.state().exports.len()).collect();
@@ -76,8 +89,11 @@ impl Draw {
     pub(super) fn follow_system_backups(&mut self) {
         let mut backups: Vec<Number> = (0..self.state().backups.len()).collect();
         backups.retain(|&number| self.state().backup(number).is_system());
+        // The latest ones may not have been restored yet.
+        let mut followed = backups.split_off(backups.len().saturating_sub(FOLLOWED_LATEST_COUNT));
+        followed.extend(self.rng.choose(&backups));
         let mut visits = BTreeSet::new();
-        for number in self.rng.sample(backups, FOLLOWED_COUNT) {
+        for number in followed {
             visits.insert(Visit::AfterExpiry(number));
             if self.state().has_backup(number) {
                 visits.insert(Visit::BeforeExpiry(number));

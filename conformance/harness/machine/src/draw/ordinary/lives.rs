@@ -120,10 +120,15 @@ impl Draw {
 
     /// One round for each event that the program's features allow.
     pub(super) fn live_through(&mut self, table: Name, events: &[Event]) {
+        let is_successor = self.state().backups.iter().any(|it| it.is_system());
         let mut previous = self.capture(table);
         for event in events {
             if event.needs.is_some_and(|feature| !self.has(feature)) {
                 continue;
+            }
+            if is_successor && !self.has_lasting_system_backup() {
+                // An earlier event has taken weeks, and this one too has to lie between a SYSTEM backup and its restore.
+                self.live_briefly(self.unused_name(), 1);
             }
             self.write_any_kind(table);
             self.let_time_pass(table);
