@@ -109,15 +109,16 @@ impl Server {
             .iter()
             .find(|it| it.0 == status)
         {
+            let label = verdict.replace("unknown", "not judged");
             assert!(
-                terminal.contains(&format!("verdict   {verdict}: ")),
+                terminal.contains(&format!("verdict   {label}: ")),
                 "{terminal}"
             );
             assert_eq!(
                 json.parse::<serde_json::Value>().unwrap()["outcome"],
                 *verdict
             );
-            assert!(html.contains(&format!(">{verdict}: ")));
+            assert!(html.contains(&format!(">{label}: ")));
         }
         [terminal, json, html, history].concat()
     }

@@ -86,7 +86,7 @@ impl Conclusion {
         }
     }
 
-    /// The outcome in one word: `pass`, `violation` or `unknown`.
+    /// The outcome as JSON stores it: `pass`, `violation` or `unknown`.
     pub fn word(&self) -> &'static str {
         match self.outcome() {
             Outcome::Pass => "pass",
@@ -95,13 +95,21 @@ impl Conclusion {
         }
     }
 
-    /// The one-word outcome followed by its reasons.
+    /// The outcome as people read it: `pass`, `violation` or `not judged`.
+    pub fn label(&self) -> &'static str {
+        match self.outcome() {
+            Outcome::Unknown => "not judged",
+            Outcome::Pass | Outcome::Violation => self.word(),
+        }
+    }
+
+    /// The label followed by its reasons.
     pub fn sentence(&self) -> String {
         let reasons = match self.outcome() {
             Outcome::Pass => "these rules found no violation".to_owned(),
             Outcome::Violation => self.violated.join("; "),
             Outcome::Unknown => format!("no violation was found, and {}", self.unjudged.join("; ")),
         };
-        format!("{}: {reasons}", self.word())
+        format!("{}: {reasons}", self.label())
     }
 }

@@ -86,7 +86,7 @@ def reports(shell: Shell, check: Part, lacks: Part) -> None:
     """A few cases stand for the catalogue."""
     shell.serve()
     shell.run(check, 0, PASSED, wrote=["report.html", "report.json"], options=FEW)
-    shell.run(lacks, 0, "unsupported", PASSED, options="--filter '*/minimal-call'")
+    shell.run(lacks, 0, "not judged", PASSED, options="--filter '*/minimal-call'")
 
 
 @example("reports", "FAIL  import/")

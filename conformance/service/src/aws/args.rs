@@ -27,7 +27,7 @@ pub struct AwsArgs {
     /// With --aws: an existing bucket for the files of exports and imports [default: buckets that the run creates]
     ///
     /// The bucket has to be in the same region. Each case gets a folder below the prefix, and nothing outside those folders is
-    /// touched. The few cases that send no valid S3 prefix are unsupported. A versioned bucket keeps the deleted files until a
+    /// touched. The few cases that send no valid S3 prefix are not judged. A versioned bucket keeps the deleted files until a
     /// lifecycle rule removes them.
     #[arg(long, value_name = "NAME[/PREFIX]", requires = "aws", help_heading = AWS)]
     pub bucket: Option<BucketLocation>,

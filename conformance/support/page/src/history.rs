@@ -13,5 +13,5 @@ pub fn render(conclusion: &Conclusion, details: &str) -> String {
             pre tabindex="0" { (details) }
         }
     };
-    document(&format!("Lookback: {}", conclusion.word()), "", &body)
+    document(&format!("Lookback: {}", conclusion.label()), "", &body)
 }

@@ -46,7 +46,7 @@ pub fn text(
     let unknowns = unknowns.map(|unknown| (unknown.rule, &unknown.subject, &unknown.reason));
     write_limited(
         &mut text,
-        "unknown",
+        "not judged:",
         unknowns.map(|(rule, subject, reason)| format!("{} of {subject}: {reason}", rule.title())),
     );
     let remarks = verdict.remarks.iter();

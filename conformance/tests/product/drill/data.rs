@@ -113,7 +113,7 @@ async fn a_sharded_drill_says_how_many_items_it_compared() {
     let report = service.drill(options("7/1000000")).await;
     let text = report.text();
     assert!(
-        text.contains("UNPROVED: shard 7/1000000 of orders holds no key"),
+        text.contains("NOT JUDGED: shard 7/1000000 of orders holds no key"),
         "{text}"
     );
     let unwrapped = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");

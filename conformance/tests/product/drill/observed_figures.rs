@@ -54,7 +54,7 @@ async fn a_join_has_no_time_without_all_shards_and_counts_the_tolerated_keys() {
     std::fs::write(&file, report.json()).unwrap();
     let joined = join(&options, &[file.path().into()]).unwrap();
     assert_eq!(joined.times.indexes_ready_s, None);
-    assert_report(&joined, Error, "1 of them unproved");
+    assert_report(&joined, Error, "1 of them not judged");
 }
 
 #[tokio::test]

@@ -65,10 +65,9 @@ async fn assert_soak_outcome_with(
         [&json["outcome"], &json["verdict"]["outcome"]],
         [verdict; 2]
     );
-    assert!(
-        text.contains(&format!("verdict   {verdict}: "))
-            && html.contains(&format!("<p>{verdict}: "))
-    );
+    let label = verdict.replace("unknown", "not judged");
+    assert!(text.contains(&format!("verdict   {label}: ")), "{text}");
+    assert!(html.contains(&format!("<p>{label}: ")));
     let wrong_item_counts = json["wrong_items"].get(0);
     assert_eq!(
         wrong_item_counts.is_some(),
@@ -86,7 +85,7 @@ async fn assert_soak_outcome_with(
     history
 }
 
-// Each outcome as its exit status and its name in reports.
+// Each outcome as its exit status and its name in JSON.
 const PASS: (i32, &str) = (0, "pass");
 const VIOLATION: (i32, &str) = (1, "violation");
 const UNKNOWN: (i32, &str) = (3, "unknown");
@@ -230,13 +229,14 @@ async fn a_rejected_backup_is_inconclusive_and_its_error_is_sanitised() {
 }
 
 #[test]
-fn an_empty_history_has_the_outcome_unknown_in_the_exit_status_and_the_html() {
+fn an_empty_history_is_not_judged_in_the_exit_status_and_the_html() {
     let folder = folder("nothing");
     let [history, html] = ["jsonl", "html"].map(|name| folder.join(name).display().to_string());
     std::fs::write(&history, "{\"history\":{\"version\":1}}\n").unwrap();
     let (status, text) = lookback(&["history", "check", &history, "--html", &html]);
     assert_eq!(status, 3, "{text}");
-    assert!(std::fs::read_to_string(html).unwrap().contains("unknown: "));
+    let page = std::fs::read_to_string(html).unwrap();
+    assert!(page.contains("<h1>not judged: "));
     std::fs::remove_dir_all(folder).unwrap();
 }
 

@@ -43,7 +43,7 @@ impl Status {
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Passed => "passed",
-            Self::Unproved => "UNPROVED",
+            Self::Unproved => "NOT JUDGED",
             Self::Error => "ERROR",
             Self::Failed => "FAILED",
         }

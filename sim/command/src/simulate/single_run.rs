@@ -111,7 +111,7 @@ fn render_report(report: &Report, stories: &[Story], real_s: f64, is_verbose: bo
     for unknown in &report.verdict.unknowns {
         let _ = writeln!(
             text,
-            "not decided: {} of {}: {}",
+            "not judged: {} of {}: {}",
             unknown.rule.name(),
             unknown.subject,
             unknown.reason

@@ -115,8 +115,8 @@ pub fn text(
     if let unknowns @ 1.. = sum(|it| it.unknowns as u64) {
         let checks = counted(unknowns, "check");
         lines.line(
-            "unknown",
-            &format!("{checks} that the checker could not decide"),
+            "not judged:",
+            &format!("{checks}; a run of a single seed gives the reasons"),
         );
     }
     if is_verbose || !campaign.never_reached().is_empty() {

@@ -20,7 +20,7 @@ Examples:
 All are compared with the first service. Tables are created, and deleted at the end. See docs/bench.md.
 
 Exit status: 0 it was measured, or is within --max-slowdown; 1 an operation is surely slower than that, or \
-fails more often; 2 the run could not be made; 3 noise or a failure allows no verdict; 130 interrupted.";
+fails more often; 2 the run could not be made; 3 not judged, because of noise or a failure; 130 interrupted.";
 
 /// The options of `lookback bench`.
 #[derive(Clone, Debug, Args)]

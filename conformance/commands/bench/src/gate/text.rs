@@ -110,7 +110,7 @@ impl Comparison {
         let (standing, kind) = match verdict {
             Verdict::LeftOut => (BaselineStanding::LeftOut, None),
             Verdict::Within => (BaselineStanding::Unsteady, None),
-            Verdict::NotJudged => (BaselineStanding::Undecided, Some("no verdict")),
+            Verdict::NotJudged => (BaselineStanding::Undecided, Some("may be worse")),
             Verdict::Slower if self.errors == Excess::Sure => {
                 (BaselineStanding::Worse, Some("more errors"))
             }

@@ -159,7 +159,7 @@ pub struct ExploreArgs {
     pub target: Option<String>,
     /// Write the report as JSON: item programs at the top level, recovery programs under "recovery"
     ///
-    /// `outcome` is the verdict of the whole run, and `not_compared` says why it was inconclusive.
+    /// `outcome` is the verdict of the whole run, and `not_compared` says why it was not judged.
     /// `excused` has the differences from the model that fail only with --strict, by their reasons.
     /// There are no totals: the counts at the top level are those of item programs, whose differences are under `differences`
     /// and `causes`. Those of recovery programs and saved cases are under `findings`. With a baseline, `against_baseline` has

@@ -139,7 +139,7 @@ pub fn text(agreements: &[Agreement], targets_min: usize, target_count: usize) -
         .filter(|agreement| !agreement.is_decided())
         .count();
     let mut text = format!(
-        "{} that at least {targets_min} of {target_count} services give alike, to the same requests, and the model does not; {undecided} undecided\n",
+        "{} that at least {targets_min} of {target_count} services give alike, to the same requests, and the model does not; {undecided} not judged, for lack of evidence\n",
         counted(agreements.len(), "answer")
     );
     for agreement in agreements {
@@ -172,7 +172,7 @@ fn write_agreement(text: &mut String, agreement: &Agreement) {
     let _ = writeln!(text, "  they      {}", truncate(&cause.found));
 }
 
-/// Such as "moto (undecided), dynalite (not classified)".
+/// Such as "moto (a record says the model is right), dynalite (not classified)".
 fn describe_targets(agreement: &Agreement) -> String {
     let mut targets = Vec::new();
     for (name, classes) in &agreement.sides {

@@ -16,7 +16,7 @@ pub const MARKS: (&str, &str) = ("<!-- exploration:begin -->\n", "<!-- explorati
 /// Renders the generated section from the known differences of each service.
 pub fn markdown(services: &[KnownCauses]) -> String {
     let mut text = String::from(
-        "| service | steps | accepted by the model | answered differently | a record says the model is right | a document does | undecided |\n\
+        "| service | steps | accepted by the model | answered differently | a record says the model is right | a document does | not judged: neither does |\n\
          | --- | --- | --- | --- | --- | --- | --- |\n",
     );
     for known in services {
@@ -56,7 +56,11 @@ fn write_undecided(text: &mut String, known: &KnownCauses) {
     if known.measured.is_none() || undecided.is_empty() {
         return;
     }
-    let _ = writeln!(text, "\nUndecided with {}, and how often:\n", known.target);
+    let _ = writeln!(
+        text,
+        "\nNot judged with {}, for lack of a record or a document, and how often:\n",
+        known.target
+    );
     for cause in undecided {
         let _ = writeln!(text, "- {} ({})", cause.about, cause.seen);
     }

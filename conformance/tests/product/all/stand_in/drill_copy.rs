@@ -148,7 +148,7 @@ async fn an_export_of_another_table_or_instant_or_of_both_sides_proves_nothing()
     for (table, copy, at_s, status, printed) in [
         ("orders", "twin", at_s, 0, "passed: orders"),
         ("orders", "twin", at_s + 600, 3, "and not at the instant"),
-        ("twin", "orders", at_s, 3, "UNPROVED: twin"),
+        ("twin", "orders", at_s, 3, "NOT JUDGED: twin"),
     ] {
         let line = format!("drill --table {table} --copy {copy} --at {at_s} --export s3://drills");
         account

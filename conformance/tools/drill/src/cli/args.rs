@@ -29,7 +29,7 @@ Examples:
   lookback drill --aws --restore-job ID --bucket drills --send-validation
 
 Exit status: 0 passed, 1 the restore is wrong or too slow, 2 the drill could not finish, 3 the restore is not \
-proved right (drift, undecided keys, --dry-run, or a drill that was resumed too late). See docs/tools/drill.md.";
+judged (drift, keys that a write may explain, --dry-run, or a drill that was resumed too late). See docs/tools/drill.md.";
 
 // Headings in the help text.
 const COMPARISON: &str = "Comparison";
@@ -99,7 +99,7 @@ pub struct DrillArgs {
     /// Fail if the table and its indexes take longer, such as 45m
     ///
     /// The drill polls, so it can overstate that time by 5 %, at most by 10 s. It fails only a restore that it saw unfinished
-    /// after the limit, and is unproved if the limit lies between two polls.
+    /// after the limit, and the time is not judged if the limit lies between two polls.
     /// With --restore-job, the time counts from the job's creation. A job does not record when its global indexes were ready,
     /// so start the drill before the limit has passed.
     #[arg(long, value_name = "TIME", value_parser = age)]
@@ -133,7 +133,7 @@ pub struct DrillArgs {
     /// capacity; on that of --copy half of its capacity; shards divide these parts among them]
     #[arg(long, value_name = "UNITS", help_heading = COMPARISON)]
     read_rate: Option<NonZero<u32>>,
-    /// Pass with up to N keys that have drifted or are undecided, if most keys agree; a wrong item always fails
+    /// Pass with up to N keys that have drifted or are not judged, if most keys agree; a wrong item always fails
     #[arg(long, value_name = "N", default_value = "0", help_heading = COMPARISON)]
     tolerate: u64,
     /// Segments of a parallel Scan
@@ -155,7 +155,7 @@ pub struct DrillArgs {
     /// Keep the copy and the exports after an interrupt or an error; the same command then goes on with them
     ///
     /// If the earlier drill had reached its verdict, the command reports that and cleans up. If it has lost its copy, it starts
-    /// again. If its instant has left the recovery window, or its source or bucket is gone, it cleans up and is unproved. FILE
+    /// again. If its instant has left the recovery window, or its source or bucket is gone, it cleans up and is not judged. FILE
     /// is deleted after the clean-up.
     #[arg(long, value_name = "FILE", conflicts_with = "keep", help_heading = LIMITS)]
     pub resume: Option<PathBuf>,

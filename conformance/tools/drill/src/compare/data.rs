@@ -371,7 +371,7 @@ fn limitations(data: &Data, plan: &Plan) -> Vec<String> {
         .undecided
         .saturating_sub(data.right_in_a_backup + data.expired);
     let undecided = (unexplained > 0 && data.band.is_some()).then(|| {
-        format!("The state of {}. A write near the instant may explain it, and exports do not keep every version.", counted(unexplained, "undecided key"))
+        format!("The state of {}. A write near the instant may explain it, and exports do not keep every version.", counted(unexplained, "key"))
     });
     let expired = (data.expired > 0).then(|| {
         format!("That the copy ever had {}: its time to live is on, and may have deleted what is missing.", counted(data.expired, "expired item"))

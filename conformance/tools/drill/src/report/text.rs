@@ -86,7 +86,7 @@ impl Report {
                 )
             }
             Status::Passed if unproved > 0 => format!(
-                "{table} restores, with {} unproved and tolerated",
+                "{table} restores, with {} not judged, within --tolerate",
                 counted(unproved, "key")
             ),
             Status::Passed if let Some(data) = data.filter(|it| it.items == 0) => {
@@ -127,7 +127,7 @@ impl Report {
             }
             Status::Unproved if self.is_complete && names.clone().all(|it| it != "data") => {
                 format!(
-                    "{table} restores, but these checks are unproved: {}",
+                    "{table} restores, but these checks are not judged: {}",
                     names.collect::<Vec<_>>().join(", ")
                 )
             }
@@ -153,7 +153,7 @@ impl Report {
         format!("{}: {summary}", verdict.label())
     }
 
-    /// Formats the example differences: their classification ("wrong", "undecided" or "drift"), a line for each, and a last
+    /// Formats the example differences: their classification ("wrong", "not judged" or "drift"), a line for each, and a last
     /// line that counts them. Lines that are equal because values are hidden appear once.
     pub(super) fn examples(&self) -> Option<(&'static str, Vec<String>)> {
         let data = self
@@ -162,7 +162,7 @@ impl Report {
             .filter(|data| !data.examples.is_empty())?;
         let classes = [
             ("wrong", data.violations),
-            ("undecided", data.undecided),
+            ("not judged", data.undecided),
             ("drift", data.drifted),
         ];
         let (class, count) = classes.into_iter().find(|(_, count)| *count > 0)?;

@@ -70,8 +70,8 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> (Status, 
             },
         ),
         (data.within_band, "correct for another instant of the band"),
-        (data.undecided.saturating_sub(data.expired), "undecided"),
-        (data.expired, "undecided, but expired"),
+        (data.undecided.saturating_sub(data.expired), "not judged"),
+        (data.expired, "not judged, but expired"),
         (data.drifted, "counted as drift"),
     ];
     let classes: Vec<String> = classes

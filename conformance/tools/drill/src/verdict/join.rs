@@ -206,7 +206,7 @@ fn merge(parts: &BTreeMap<u64, Part>, limits: Limits) -> Option<Report> {
     if limits.tolerated > 0 && unproved > limits.tolerated {
         let keys = counted(unproved, "key");
         let detail = format!(
-            "{keys} unproved in all, more than --tolerate {}",
+            "{keys} not judged in all, more than --tolerate {}",
             limits.tolerated
         );
         joined.add_check("data", Status::Unproved, detail);
@@ -240,7 +240,7 @@ fn merge(parts: &BTreeMap<u64, Part>, limits: Limits) -> Option<Report> {
     let (shards, keys) = (counted(count, "shard"), counted(keys, "key"));
     let rest = match unproved {
         0 => String::new(),
-        _ => format!(", {unproved} of them unproved"),
+        _ => format!(", {unproved} of them not judged"),
     };
     joined.joined = Some(format!(
         "{passed} of {shards} passed; {keys} compared{rest}"

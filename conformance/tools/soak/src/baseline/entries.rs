@@ -175,7 +175,7 @@ impl Suspects {
                 shared.push(cause.as_str());
                 examples.push(format!("{cause}: {}", defect.example.replace('\n', " ")));
             } else if defect.is_grave && baseline.has_no_verdict_on(defect) {
-                let title = format!("{cause}, where the baseline has no verdict");
+                let title = format!("{cause}, where the baseline was not judged");
                 entries.push(self.with_reasons(Entry::new(BaselineStanding::Undecided, title)));
             } else {
                 let entry = Entry::new(BaselineStanding::NewlyVisible, cause);

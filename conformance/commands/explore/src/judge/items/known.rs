@@ -44,7 +44,7 @@ impl EvidenceClass {
         match self {
             Self::RecordSaysModel => "a record says the model is right",
             Self::DocumentSaysModel => "a document says the model is right",
-            Self::Undecided => "undecided",
+            Self::Undecided => "not judged: no record or document says who is right",
         }
     }
 }
