@@ -36,6 +36,9 @@ def abridged(words: list[str]) -> list[str]:
     """Return the same command with less work."""
     shorter = [SHORTER.get(option, word) for option, word in zip(["", *words], words, strict=False)]
     is_whole_catalogue = words[1:2] == ["check"] and not {"--case", "--filter", "--level", *SAMPLES} & set(words)
+    if "promises" in words and "--start-cmd" in words:
+        # .ci/run compares the whole column where it checks the README's table.
+        return [*shorter, "--filter", "pitr-restore/never-*"]
     return [*shorter, "--filter", "backup-create/copies-*"] if is_whole_catalogue else shorter
 
 
@@ -44,8 +47,8 @@ def shows_moto(words: list[str], output: str) -> bool:
     if "--case" in words:
         return shows(output, readers.readme_failure()[1].text)
     rows = readers.readme_column("moto")
-    if set(REAL_CLOCK) <= set(words):
-        # The other promises may need days.
+    if set(REAL_CLOCK) <= set(words) or "--filter" in words:
+        # The other promises may need days, or were left out.
         rows = [row for row in rows if row.startswith("a restore ")]
     return bool(rows) and all(any(shows(line, row) for line in output.splitlines()) for row in rows)
 

@@ -11,6 +11,8 @@ use lookback_cases::case::load;
 use lookback_cases::corpus::{Corpus, Source, Strength};
 use lookback_cases::expectations::Expectations;
 use lookback_cases::run::Verdict;
+use lookback_check::check::{Selection, SmokeProfile};
+use lookback_check::cli::{CheckArgs, Profile};
 use lookback_check::report::paths::{self, PathsRow};
 use lookback_check::report::table::{Column, MARKS, replace_section, totals};
 use lookback_explore::judge::items::known::{EvidenceClass, KnownCauses, Matchers};
@@ -422,18 +424,41 @@ fn every_bug_in_the_track_record_is_still_an_expected_failure() {
 }
 
 #[test]
+fn each_profile_has_the_cases_of_the_one_before() {
+    let smoke = SmokeProfile::read(&source()).unwrap();
+    let selected = |profile| {
+        let selection = Selection {
+            is_of_promises: profile == Profile::Promises,
+            smoke: (profile == Profile::Smoke).then(|| smoke.clone()),
+            gate: (profile == Profile::Gate).then(|| smoke.clone()),
+            ..Selection::default()
+        };
+        let args = CheckArgs {
+            profile,
+            start_cmd: Some(String::new()),
+            ..CheckArgs::default()
+        };
+        let cases = corpus().cases.iter();
+        let cases = cases.filter(|it| selection.includes(it) && args.has_time_for(it, true));
+        BTreeSet::from_iter(cases.map(|it| &it.id))
+    };
+    let profiles = [
+        Profile::Promises,
+        Profile::Smoke,
+        Profile::Gate,
+        Profile::Quick,
+        Profile::Full,
+    ];
+    for pair in profiles.map(selected).windows(2) {
+        assert_eq!(pair[0].difference(&pair[1]).next(), None);
+        assert!(pair[0].len() < pair[1].len());
+    }
+}
+
+#[test]
 fn the_case_of_each_real_fix_is_in_the_gate_profile() {
-    let smoke = lookback_check::check::SmokeProfile::read(&source()).unwrap();
+    let smoke = SmokeProfile::read(&source()).unwrap();
     let (corpus, fixes) = (corpus(), page("corpus/fixes.tsv"));
-    let gate = smoke.clone().for_gate(corpus);
-    let spared = smoke
-        .cases
-        .keys()
-        .filter(|it| !gate.cases.contains_key(*it));
-    assert_eq!(
-        Vec::from_iter(spared),
-        ["data-chain/after-an-import-documents"]
-    );
     let ids = fixes
         .lines()
         .skip(1)
@@ -441,7 +466,7 @@ fn the_case_of_each_real_fix_is_in_the_gate_profile() {
     for id in ids.filter(|it| *it != "none") {
         let case = corpus.cases.iter().find(|it| it.id == id);
         assert!(
-            case.is_some_and(|it| !it.is_slow() && gate.gate_includes(it)),
+            case.is_some_and(|it| !it.is_slow() && smoke.gate_includes(it)),
             "{id}"
         );
     }

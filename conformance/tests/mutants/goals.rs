@@ -135,7 +135,7 @@ fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
             one_page,
             "a second page of ListExports",
             "EXPORT-API-010",
-            "ListExports with MaxResults omits one of the exports",
+            "ListExports with MaxResults does not list the expected export",
         ),
     ]
 }

@@ -5,6 +5,7 @@
 
 #[path = "../promises/generated.rs"]
 pub mod generated;
+#[allow(dead_code, reason = "the tests of the promises use the other limiters")]
 #[path = "../promises/limits.rs"]
 mod limits;
 #[path = "../promises/profile.rs"]
@@ -68,7 +69,10 @@ const CELLS: [(&str, &str); 8] = [
         "system-backup-stays-listed",
         "after 36 days, it is still listed",
     ),
-    ("restore-is-six-seconds-early", "earlier writes are missing"),
+    (
+        "restore-is-six-seconds-early",
+        "it is more than a second off",
+    ),
     (
         "a-time-before-the-window-is-accepted",
         "it accepts a time of 100 days ago",
@@ -354,7 +358,7 @@ pub fn trials(mutants: &'static [Mutant]) -> Vec<Trial> {
         let expected = [
             r#"one-minute-window: kept ["a backup that is weeks old"]"#,
             r#"survival: kept ["a backup after the expiry of a SYSTEM backup", "a backup long after its table's deletion"]"#,
-            r#"system-backup-expiry: kept for the first minutes; 35 days need a movable clock ["the last hours of a SYSTEM backup", "the SYSTEM backup of a table that is weeks old", "whether it lasts until that expiry"]"#,
+            r#"system-backup-expiry: kept for the first minutes; 35 days need a movable clock ["the last hours of a SYSTEM backup", "whether it lasts until that expiry", "the SYSTEM backup of a table that is weeks old"]"#,
             "point-in-time-recovery: not judged: needs --max-wait 695, or a movable clock []",
             r#"exports: kept in part; an export of an earlier time needs --max-wait 787, or a movable clock ["exports of a table that is weeks old"]"#,
         ];

@@ -31,6 +31,7 @@
 
 mod baseline;
 mod blame;
+mod cited;
 mod control;
 mod culprits;
 mod data;
@@ -170,6 +171,7 @@ fn assert_caught(mutant: &Mutant, cases: &[Case], smoke: &SmokeProfile) {
         mutant.clause,
         format_verdicts(&runs)
     );
+    cited::assert_own_clause(mutant, cases, &runs);
     control::assert_live_table_is_not_blamed(mutant, &runs);
     control::assert_path_stays_blamed(mutant, cases, &runs);
     smoke::assert_catches_if_data_is_wrong(smoke, mutant, cases, &runs);

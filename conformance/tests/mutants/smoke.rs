@@ -35,7 +35,9 @@ pub const REQUEST_COST_BYTES: usize = 4096;
 /// The promises of 35 days. A service that breaks one has lost data, although it returns no wrong item.
 const RETENTION_CLAUSES: [&str; 2] = ["PITR-CFG-015", "SYSTEM-BACKUP-006"];
 /// The cases that no mutant of items leads to.
-const FURTHER_CASES: [&str; 8] = [
+const FURTHER_CASES: [&str; 9] = [
+    // A window that reaches back into dropped history offers times whose items are wrong.
+    "pitr-cfg/longer-period-brings-nothing-back",
     // Stories give each backup its own name, because a service may reject one that is in use.
     "backup-create/same-name-makes-another-backup",
     "backup-create/same-name-keeps-both-backups",
@@ -290,7 +292,7 @@ pub fn trials(
             .iter()
             .filter(|it| it.kind().is_fixed() && is_eligible(it))
         {
-            assert!(profile.includes(story), "{}: {REMEDY}", story.id);
+            assert!(profile.includes(&story.id), "{}: {REMEDY}", story.id);
         }
         for id in corpus.replacements().keys() {
             assert!(
@@ -336,7 +338,7 @@ pub fn trials(
                 // The profile stops at a path's first defect, which may be either of these.
                 Vec::from_iter(cells.map(|it| it.replace("no data", "wrong data")))
             };
-            let part = corpus.part(|case| profile.includes(case));
+            let part = corpus.part(|case| profile.includes(&case.id));
             assert_eq!(table(&part), table(corpus));
         })
     });

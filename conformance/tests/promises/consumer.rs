@@ -156,21 +156,18 @@ fn a_history_gets_past_the_calls_that_only_accompany_its_path() {
     }
 }
 
+/// The history of an ordinary table, which the row needs, has an index.
 #[test]
-fn a_rejected_setting_is_reported_and_leaves_the_row_kept() {
+fn a_service_without_indexes_is_not_judged_and_is_told_why() {
     let service =
         mutant("no-indexes", "").handles(|model, call| match call.has("GlobalSecondaryIndexes") {
             true => Reply::error("ValidationException", "no"),
             false => model.forward(&call),
         });
     let row = row(&service, MINUTE, Clock::Real);
-    assert_eq!(cell(&row), "kept");
+    let cell = cell(&row);
     assert!(
-        row.seen.iter().any(|it| it.contains("CreateTable")),
-        "{row:?}"
-    );
-    assert!(
-        row.left_out.iter().any(|it| it.contains("indexes")),
-        "{row:?}"
+        cell.starts_with("not judged: CreateTable rejects"),
+        "{cell}"
     );
 }

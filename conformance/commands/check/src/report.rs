@@ -7,7 +7,7 @@
 //! - [`Report`] and [`CaseReport`]: the data; `stored`: a case as a file has it; [`figures`]: counts; [`outcome`]: the overall result;
 //! - [`terminal`], [`json`], [`junit`], [`page`] (HTML) and [`actions`] (GitHub Actions): output formats;
 //! - [`levels`]: conformance levels; [`causes`]: failures by cause; [`paths`]: results by kind of backup, export or import;
-//! - `promises`: which of DynamoDB's promises are kept;
+//! - `promises`: which of DynamoDB's promises are kept; `rules`: which rules of one path hold;
 //! - [`changes`]: changes between two runs of one target; [`table`]: tables of several targets.
 
 pub mod actions;
@@ -27,6 +27,7 @@ pub mod outcome;
 pub mod page;
 pub mod paths;
 pub mod promises;
+pub mod rules;
 mod stored;
 pub mod table;
 pub mod terminal;
@@ -81,6 +82,9 @@ pub struct Report {
     /// Only a run of `--profile promises` has them.
     #[serde(skip)]
     pub promises: Vec<promises::PromiseRow>,
+    /// Only a run of `--path` has them.
+    #[serde(skip)]
+    pub rules: Vec<rules::RuleRow>,
 }
 
 /// One capability.
@@ -176,6 +180,7 @@ impl Report {
             levels,
             cases,
             promises: Vec::new(),
+            rules: Vec::new(),
         }
     }
 }

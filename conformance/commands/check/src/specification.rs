@@ -1,18 +1,15 @@
 //! What a service has to do, as text for whoever builds it: one recovery path, or one clause.
 
-use std::collections::BTreeSet;
-
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{Clause, Corpus, CorpusError, Source};
-use lookback_cases::finding::{RecoveryPath, Tier};
+use lookback_cases::finding::RecoveryPath;
 use serde::Deserialize;
 
-/// A file of `corpus/paths`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
+use crate::check::path_rules;
+
+/// A file of `corpus/paths`. A path without files has none.
+#[derive(Default, Deserialize)]
 struct Outline {
-    /// The groups of clauses, in the order in which one would build them.
-    groups: Vec<String>,
     #[serde(default)]
     files: Vec<SampleObject>,
 }
@@ -29,8 +26,10 @@ impl Outline {
     fn read(source: &Source, path: RecoveryPath) -> Result<Self, CorpusError> {
         let file = format!("paths/{}.json", path.name());
         // A user's own corpus need not have these files.
-        let text = source.file(&file)?.or(Source::BuiltIn.file(&file)?);
-        serde_json::from_str(&text.unwrap_or_default()).map_err(|error| CorpusError::Malformed {
+        let Some(text) = source.file(&file)?.or(Source::BuiltIn.file(&file)?) else {
+            return Ok(Self::default());
+        };
+        serde_json::from_str(&text).map_err(|error| CorpusError::Malformed {
             path: source.display(&file),
             reason: error.to_string(),
         })
@@ -47,15 +46,7 @@ pub fn of_path(
     path: RecoveryPath,
 ) -> Result<String, CorpusError> {
     let outline = Outline::read(source, path)?;
-    let is_of_data =
-        |it: &&Case| Tier::of_case(it) == Tier::Data && RecoveryPath::all_of(it).contains(&path);
-    let data_cases = corpus.cases.iter().filter(is_of_data);
-    let needed_for_data = BTreeSet::from_iter(data_cases.flat_map(|it| &it.clauses));
-    let (first, later): (Vec<&Clause>, Vec<_>) = (outline.groups.iter())
-        .flat_map(|group| corpus.clauses.values().filter(move |it| it.group == *group))
-        .filter(|it| it.observable())
-        .partition(|it| needed_for_data.contains(&it.id));
-    let clauses = |list: &[&Clause]| String::from_iter(list.iter().map(|it| entry(corpus, it)));
+    let rules = path_rules::of(corpus, path);
     let samples = outline.files.iter().map(|SampleObject { key, text }| {
         let lines = text.lines().map(|line| format!("  {line}\n"));
         match text.is_empty() {
@@ -63,15 +54,15 @@ pub fn of_path(
             false => format!("{key}\n{}", String::from_iter(lines)),
         }
     });
-    let parts = [
-        ("bring the items back", clauses(&first)),
-        (
-            "its files in S3; those that end in .gz are shown decompressed",
-            String::from_iter(samples),
-        ),
-        ("errors, statuses, settings and limits", clauses(&later)),
-    ];
-    let parts = parts.iter().filter(|(_, text)| !text.is_empty());
+    let mut parts = Vec::new();
+    for of_stage in rules.chunk_by(|one, next| one.stage == next.stage) {
+        let text = String::from_iter(of_stage.iter().map(|it| entry(it.clause, &it.cases)));
+        parts.extend(of_stage.first().map(|it| (it.stage.title(), text)));
+    }
+    if !outline.files.is_empty() {
+        let title = "its files in S3; those that end in .gz are shown decompressed";
+        parts.insert(parts.len().min(1), (title, String::from_iter(samples)));
+    }
     let parts = (1..).zip(parts).map(|(number, (title, text))| {
         let name = path.display_name();
         format!(
@@ -92,7 +83,7 @@ pub fn of_clause(corpus: &Corpus, id: &str) -> Option<String> {
     let strength = clause.strength.words();
     Some(format!(
         "{}evidence: {strength}\n{evidence}",
-        entry(corpus, clause)
+        entry(clause, &Vec::from_iter(cases_of(corpus, clause)))
     ))
 }
 
@@ -101,13 +92,13 @@ fn cases_of<'a>(corpus: &'a Corpus, clause: &'a Clause) -> impl Iterator<Item = 
     corpus.cases.iter().filter(cites)
 }
 
-fn entry(corpus: &Corpus, clause: &Clause) -> String {
+fn entry(clause: &Clause, cases: &[&Case]) -> String {
     let weak = match clause.strength.is_weak() {
         true => " (weak evidence)",
         false => "",
     };
     let facts = String::from_iter(clause.facts.iter().map(|it| format!("  {it}\n")));
-    let mut cases = Vec::from_iter(cases_of(corpus, clause));
+    let mut cases = cases.to_vec();
     // The cases of one file differ only in their datasets, which their titles name after a colon.
     let subject = |case: &Case| case.title.split(':').next().map(str::to_owned);
     cases.dedup_by(|a, b| a.has_generated_data() && subject(a) == subject(b));
@@ -138,9 +129,6 @@ mod tests {
             let guarantee = format!("\n{}: ", path.guarantee_clause());
             assert!(first_part.contains(&guarantee), "{path:?}");
             let outline = Outline::read(&source, path).unwrap();
-            for group in &outline.groups {
-                assert!(text.contains(&format!("\n{group}-0")), "{group}");
-            }
             for SampleObject { key, text } in &outline.files {
                 let format = match key {
                     it if it.ends_with(".ion.gz") || it == "ion/items" => Format::Ion,

@@ -21,8 +21,11 @@ pub(crate) mod source;
 pub mod strength;
 pub(crate) mod trace;
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
+use crate::case::ItemsStep;
 use crate::equality::{are_equal, differing_names, equal};
 use crate::finding::{Blamed, Finding, Findings, Insight, Kind, Place, RecoveryPath};
 use crate::finding::{StepId, StepKind, Tier};
@@ -92,6 +95,35 @@ pub(crate) fn name_path(program: &Program, index: usize, step: &Action, findings
             (Blamed::Unjudged, _) if !is_data && !finding.is_wrong_rejection() => Blamed::Step,
             (blamed, _) => blamed,
         };
+    }
+}
+
+/// An index cannot have the entries of items that its table lacks. So if the Scan of a copy has just shown what an earlier path had lost,
+/// that path is blamed for the copy's indexes too.
+pub(crate) fn follow_table<'f>(
+    step: &Action,
+    earlier: impl Iterator<Item = &'f Findings>,
+    findings: &mut Findings,
+) {
+    let Action::Items(ItemsStep {
+        items: table,
+        index: Some(_),
+        ..
+    }) = step
+    else {
+        return;
+    };
+    let label = Action::label_of_scan(table);
+    let is_of_scan = |it: &&Findings| it.first().is_some_and(|it| it.step.label == label);
+    let of_scan = earlier.filter(is_of_scan).last();
+    let blames = BTreeSet::from_iter(of_scan.iter().flat_map(|it| &it.0).map(|it| it.blamed));
+    let (Some(&blamed @ Blamed::Path(_)), 1) = (blames.first(), blames.len()) else {
+        return;
+    };
+    for finding in &mut findings.0 {
+        if finding.blamed.path().is_some() && finding.shows_wrong_items() {
+            finding.blamed = blamed;
+        }
     }
 }
 

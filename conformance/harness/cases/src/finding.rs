@@ -12,6 +12,7 @@ mod sides;
 mod step;
 mod tier;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 pub use lookback_gate::baseline::table::Damage;
@@ -46,6 +47,9 @@ pub struct Finding {
     /// The clause that this breaks, whatever its case is about.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clause: Option<String>,
+    /// The clause that the expectation of its step checks, if the finding is about that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub asserted: Option<String>,
     pub blamed: Blamed,
     /// What the wrong items of its comparison have in common. Only the first of their findings has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -74,6 +78,10 @@ pub struct Finding {
     /// For a field that differs from the reference model's. Reports leave it out.
     #[serde(skip)]
     pub assertion: Option<Arc<Assertion>>,
+    /// The same defect as a reader would put it, where that differs: the wrong field of an entry that no pattern fits, or the rejection of
+    /// a valid request in place of the errors that its poll would have waited out. Reports leave it out.
+    #[serde(skip)]
+    pub plainer: Option<Arc<Finding>>,
     /// The calls that have led to it. JSON leaves them out.
     #[serde(skip)]
     pub told: Option<Arc<Told>>,
@@ -293,6 +301,7 @@ impl Finding {
             wanted,
             got,
             clause: None,
+            asserted: None,
             blamed: Blamed::Step,
             insight: None,
             is_of_separated_export: false,
@@ -303,6 +312,7 @@ impl Finding {
             parts: Arc::default(),
             aspect: Aspect::default(),
             assertion: None,
+            plainer: None,
             told: None,
             reason_kind: ReasonKind::Other,
         }
@@ -327,6 +337,20 @@ impl Finding {
             reason_kind: why.kind,
             ..Self::at("", Wanted::Items, Got::Words(why.text))
         }
+    }
+
+    /// The finding as a story tells it. See [`Self::plainer`].
+    pub fn narrowed(&self) -> Cow<'_, Self> {
+        let Some(inner) = &self.plainer else {
+            return Cow::Borrowed(self);
+        };
+        Cow::Owned(Self {
+            place: inner.place.clone(),
+            wanted: inner.wanted.clone(),
+            got: inner.got.clone(),
+            plainer: None,
+            ..self.clone()
+        })
     }
 
     /// The JSON pointer into the body, if the difference is there.
@@ -388,6 +412,12 @@ impl Finding {
     /// Whether a relation between the fields of calls has led to it, and no step.
     pub fn is_broken_relation(&self) -> bool {
         self.step.index.is_none() && self.clause.is_some() && self.pointer().is_some()
+    }
+
+    /// Whether a response lacks the member that the finding is about.
+    pub(crate) fn lacks_member(&self) -> bool {
+        let is_null = matches!(&self.got, Got::Value(it) if it.json == "null");
+        (self.got == Got::Nothing || is_null) && self.pointer().is_some()
     }
 
     pub fn is_wrong_status_or_error(&self) -> bool {

@@ -13,7 +13,9 @@
 //! A *job* is a backup, a restore, an export or an import. A case with a very long wait may be *suspended*: its state is saved, and a
 //! later invocation of Lookback *resumes* it.
 
+mod assertions;
 mod events;
+mod feeds;
 pub mod mismatches;
 mod relevance;
 mod result;
@@ -67,6 +69,10 @@ pub enum Fact {
     Waited(f64),
     /// The service's time, in seconds.
     ClockShowed(f64),
+    /// The time at which the service says that it has just created a table, in seconds.
+    TableCreatedAt(f64),
+    /// A later step will use this number or text of a response, which the JSON pointer leads to.
+    Bound(String, Value),
     /// The name and value of something that was read from a clock, or from the state that cases share. A recording needs these to
     /// replay the run.
     Input(String, Value),

@@ -109,3 +109,8 @@ pub fn clause(id: &str) -> Option<&'static Clause> {
         LazyLock::new(|| Corpus::load_selected(&Source::BuiltIn, &|_| false).ok());
     WITHOUT_CASES.as_ref()?.clauses.get(id)
 }
+
+/// Whether this is the id of a clause that is only about the text of a message.
+pub(crate) fn is_wording(id: &str) -> bool {
+    clause(id).is_some_and(|it| it.is_wording)
+}

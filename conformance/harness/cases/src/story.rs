@@ -7,9 +7,11 @@
 //! | `title` | says in one sentence what was seen |
 //! | `told` | keeps the calls that the journal has found relevant |
 //! | `calls` | chooses the events among them, by the key of the wrong item (`keys`) |
+//! | `clock` | converts timestamps to the times of the story |
 //! | `file` | finds the line of that item in an imported or exported file |
 
 mod calls;
+mod clock;
 mod file;
 mod keys;
 mod title;
@@ -20,6 +22,7 @@ use lookback_reporting::story::{Event, Severity, Story, plain};
 use crate::finding::{Finding, Got, Harm, Tier};
 use crate::words;
 pub(crate) use calls::{Earlier, Last, StoryCalls, StoryItem, StoryWrite};
+pub(crate) use clock::StoryClock;
 pub use file::S3File;
 pub use title::{title, title_of_earlier_cause, wrong_items};
 pub(crate) use told::EarlierCause;
@@ -131,9 +134,15 @@ fn last_printed_lines(printed: &[String], is_crash: bool) -> Vec<&String> {
 
 /// The story of a finding. The caller adds the broken rule and the command that repeats the failure, because those depend on the case.
 pub fn of(finding: &Finding) -> Story {
+    let finding = &*finding.narrowed();
     let mut story = Story::new(severity(finding), title(finding));
     story.events = events(finding);
-    story.sides(&expected(finding), &[("got", &got(finding))]);
+    let mut sides = [expected(finding), got(finding)];
+    if let Some(told) = finding.told.as_ref().filter(|_| !finding.got.is_error()) {
+        sides = told.clock.with_moments(sides);
+    }
+    let [expected, got] = sides;
+    story.sides(&expected, &[("got", &got)]);
     // An *insight* is what the runner has found out about the cause. If it is a `Harm`, such as a crash, the title already states it.
     if words::names_cause(finding)
         && finding.harm().is_none()

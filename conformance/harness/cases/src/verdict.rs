@@ -14,6 +14,9 @@ use reason::{Reason, ReasonKind};
 pub use throttles::Throttles;
 pub use trail::Trail;
 
+/// The one word for what has neither passed nor failed.
+pub const NOT_JUDGED: &str = "not judged";
+
 /// The verdict of a case. A case that passes or fails counts as *attempted*.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
@@ -45,7 +48,15 @@ impl Verdict {
         Self::Pending,
     ];
 
-    /// The verdict's name in reports.
+    /// What people read. The reason of a case tells why it was not judged.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Unsupported | Self::Indeterminate | Self::Unspecified => NOT_JUDGED,
+            Self::Pass | Self::Fail | Self::Pending => self.word(),
+        }
+    }
+
+    /// The verdict's name in files.
     pub fn word(self) -> &'static str {
         match self {
             Self::Pass => "pass",

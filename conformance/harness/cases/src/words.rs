@@ -111,6 +111,7 @@ fn operator(name: &str, argument: &Shown) -> String {
             "something that is not empty".to_owned()
         }
         "$not" => format!("anything but {}", pattern_words(argument)),
+        "$lacks" if let Some(only) = value.get("$not") => format!("only elements with {only}"),
         "$unordered" => format!("the elements {json}, in any order"),
         "$contains" => format!("an array that contains {json}"),
         _ => phrases::operator(name, argument),

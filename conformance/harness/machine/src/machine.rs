@@ -179,8 +179,15 @@ impl Machine {
         self.origin.is_needed_for_recovery = true;
     }
 
-    /// Appends a step with the current origin, and advances the upper bound of the elapsed time.
-    pub fn push(&mut self, step: Action) {
+    /// Appends a step with the current origin, and advances the upper bound of the elapsed time. A call that has to be rejected carries the
+    /// clause by which the machine has decided that.
+    pub fn push(&mut self, mut step: Action) {
+        if let Action::Call(call) = &mut step
+            && call.expects_error()
+            && !self.origin.clause.is_empty()
+        {
+            call.clause = Some(self.origin.clause.to_owned());
+        }
         self.program.steps.push(step);
         self.origins.push(self.origin.clone());
         self.state.now.s_max += REQUEST_S;

@@ -129,7 +129,11 @@ fn wrong_items_by_read<'f>(findings: &[&'f Finding]) -> BTreeMap<ReadId<'f>, Arc
 /// A copy of `finding` with the insight of its step. The runner attaches an insight only to the first finding of a step, although it
 /// explains the others too. `explained` are the findings that have an insight.
 fn with_insight_of_step(finding: &Finding, explained: &[&Finding]) -> Finding {
-    let mut finding = finding.clone();
+    // An edit needs the place of a list that no element fits, and not that of the element.
+    let mut finding = match finding.is_wrong_status_or_error() {
+        true => finding.narrowed().into_owned(),
+        false => finding.clone(),
+    };
     if finding.insight.is_none() {
         let first = explained
             .iter()

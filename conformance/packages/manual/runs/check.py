@@ -30,13 +30,6 @@ def harmful_defect(shell: Shell, check: Part) -> None:
     shell.run(check, 0, "pitr-restore/never-a-later-put…PutItem…expected…got…rule")
 
 
-@example("ci", "--explain backup-delete", "cases --path")
-def specification(shell: Shell, explain: Part, path: Part) -> None:
-    """These only print."""
-    shell.run(explain, 0, "#!/usr/bin/env bash", "DeleteBackup")
-    shell.run(path, 0, "EXPORT-FORMAT-004", "manifest-summary.json")
-
-
 @example("cases", '"$schema"', "--case-file nightly", "> case.sh")
 def own_case(shell: Shell, case: Part, in_process: Part, on_service: Part, explain: Part, script: Part) -> None:
     """The page's case passes, and a printed script makes its calls."""

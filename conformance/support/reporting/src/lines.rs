@@ -28,6 +28,7 @@ impl Lines {
     pub fn line(&mut self, name: &str, text: &str) {
         let start = self.indent + self.label_width + 1;
         let width = self.columns.map(|columns| columns.max(COLUMNS_MIN) - start);
+        let text = with_returns_escaped(text);
         let lines = text.lines().flat_map(|line| match width {
             Some(width) => textwrap::wrap(line, width),
             None => vec![line.into()],
@@ -54,13 +55,21 @@ impl Lines {
     }
 }
 
+/// Wrapping can put a line feed behind a lone carriage return, which would then pass for the end of a line.
+fn with_returns_escaped(text: &str) -> String {
+    text.replace("\r\n", "\n").replace('\r', "\\u000d")
+}
+
 /// Wraps a text with a hanging indent.
 pub fn wrapped(text: &str, indent: usize, columns: Option<usize>) -> String {
     let blanks = " ".repeat(indent);
     let text = match columns {
         Some(columns) => {
             let options = textwrap::Options::new(columns.max(COLUMNS_MIN));
-            textwrap::fill(text, options.subsequent_indent(&blanks))
+            textwrap::fill(
+                &with_returns_escaped(text),
+                options.subsequent_indent(&blanks),
+            )
         }
         None => text.to_owned(),
     };

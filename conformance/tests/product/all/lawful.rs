@@ -190,6 +190,7 @@ async fn assert_all_pass(servers: Vec<Vec<Habit>>, effort: Effort) {
 
 /// One server has all faults and all of the worst choices.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes a minute; .ci/run full runs it"]
 async fn a_server_with_everything_at_once_passes() {
     let mut habits = Habit::all();
     habits.retain(|it| matches!(it, Habit::Fault(..) | Habit::Choice(_)));

@@ -37,7 +37,7 @@ pub fn assert_pass(traits: &str, cases: &[&str]) {
 fn assert_pass_on(command: &str, cases: &[&str]) -> CommandOutput {
     let options: String = cases.iter().map(|id| format!(" --case {id}")).collect();
     let ran = verbose(command, &options);
-    let coverage = format!("{0} attempted of {0} specified", cases.len());
+    let coverage = format!("{0} judged of {0} specified", cases.len());
     assert!(
         ran.out.contains(&coverage) && ran.out.contains(" 0 fail of "),
         "{}{}",
@@ -183,11 +183,7 @@ fn a_service_that_follows_no_clock_runs_on_the_real_one_and_the_output_says_why(
         "{}",
         ran.err
     );
-    assert!(
-        ran.out.contains("1 attempted of 2 specified"),
-        "{}",
-        ran.out
-    );
+    assert!(ran.out.contains("1 judged of 2 specified"), "{}", ran.out);
     assert!(
         ran.out
             .contains("not seen without a movable clock: 1 case, about retention"),
@@ -224,7 +220,7 @@ fn an_instance_that_dies_is_replaced_and_its_case_fails() {
         ran.err
     );
     assert!(
-        ran.out.contains("1 fail of 3 specified") && ran.out.contains("3 attempted of 3 specified"),
+        ran.out.contains("1 fail of 3 specified") && ran.out.contains("3 judged of 3 specified"),
         "{}",
         ran.out
     );
@@ -327,11 +323,7 @@ fn a_wait_too_short_for_a_real_timer_judges_nothing() {
     let options = "--max-wait 0 --case ttl/an-item-expires-when-its-time-comes --case ttl/latest-restore-after-an-expiry";
     let ran = verbose(&service::command("reaper asleep"), options);
     assert_eq!(ran.status, Some(3), "{}{}", ran.out, ran.err);
-    assert!(
-        ran.out.contains("0 attempted of 2 specified"),
-        "{}",
-        ran.out
-    );
+    assert!(ran.out.contains("0 judged of 2 specified"), "{}", ran.out);
 }
 
 #[test]
@@ -352,7 +344,7 @@ fn a_real_clock_does_not_wait_for_a_lag_that_the_service_lacks() {
     let options = "--lacks movable-clock --profile quick --filter survival/restored-table-outlives-its-source";
     let ran = verbose(&service::command("lag=0"), options);
     assert!(
-        ran.out.contains("1 attempted of 1 specified") && ran.status == Some(0),
+        ran.out.contains("1 judged of 1 specified") && ran.status == Some(0),
         "{}",
         ran.out
     );

@@ -6,6 +6,7 @@ mod faulty_cases;
 mod flaky_cases;
 mod generated;
 mod no_tables;
+mod path;
 mod promises;
 pub mod reference;
 mod reports;

@@ -36,7 +36,7 @@ fn legal_choices_keep_every_promise() {
         );
         let last = lines.last().unwrap();
         assert!(
-            last.starts_with("next ") && last.ends_with(" --profile smoke"),
+            last.starts_with("next ") && last.ends_with(" --path backup"),
             "{last}"
         );
     }

@@ -213,7 +213,7 @@ async fn a_failure_after_a_late_resumption_is_indeterminate() {
     assert!(
         invocation
             .text
-            .contains("1 case has no verdict; the next run starts it again"),
+            .contains("1 case is not judged; the next run starts it again"),
         "{}",
         invocation.text
     );

@@ -67,8 +67,10 @@ async fn saved(target: TargetFactory, has_drafts: bool) -> (Case, Option<String>
     options.tries_max = 100;
     let drafts = || Drafts::new(folder.path().to_owned(), None, "test".to_owned());
     options.drafts = has_drafts.then(|| Arc::new(drafts()));
-    let mut control = CampaignControl::default();
-    control.confirms = true;
+    let control = CampaignControl {
+        confirms: true,
+        ..CampaignControl::default()
+    };
     let drafts = options.drafts.as_deref();
     let campaign = explore_saving(&pair, &plan, Default::default(), &control, drafts).await;
     assert_eq!(

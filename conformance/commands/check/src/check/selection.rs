@@ -10,7 +10,7 @@ use lookback_cases::program::GENERATED;
 use lookback_command::CommandError;
 use wildmatch::WildMatch;
 
-use super::{Promise, SmokeProfile};
+use super::{PathCases, Promise, SmokeProfile};
 use crate::report::levels::Level;
 
 const NO_MATCH: &str = "no case matches; `lookback cases` lists them";
@@ -33,6 +33,8 @@ pub struct Selection {
     pub smoke: Option<SmokeProfile>,
     /// If set, the case must belong to the profile for pull requests that follows from this one.
     pub gate: Option<SmokeProfile>,
+    /// If set, the case must be about this recovery path.
+    pub path: Option<PathCases>,
     /// Whether the case must belong to the sample of a promise.
     pub is_of_promises: bool,
 }
@@ -53,7 +55,9 @@ impl Selection {
         if !selected.is_empty() {
             return Ok(selected);
         }
-        let why = if self.smoke.is_some() {
+        let why = if self.path.is_some() {
+            "no selected case is about that --path; `lookback cases --path NAME` lists them"
+        } else if self.smoke.is_some() {
             "no case of the smoke profile matches; give --profile quick or --profile full"
         } else if self.tier == Tier::Data {
             "no selected case compares items, which --tier data requires; `lookback cases` lists the cases"
@@ -72,7 +76,8 @@ impl Selection {
         };
         (self.ids.is_empty() || self.ids.contains(&case.id))
             && self.level.is_none_or(is_of_level)
-            && self.smoke.as_ref().is_none_or(|it| it.includes(case))
+            && self.smoke.as_ref().is_none_or(|it| it.includes(&case.id))
+            && self.path.is_none_or(|it| it.includes(case))
             && self.gate.as_ref().is_none_or(|it| it.gate_includes(case))
             && (!self.is_of_promises
                 || Promise::is_sampled(&case.id)

@@ -1,17 +1,16 @@
 //! The cases of `--profile smoke`.
 //!
-//! They are the stories, and the cheapest further cases that catch each kind of damage on every path and in every format, a
+//! They are those of the promises, the stories, and the cheapest further cases that catch each kind of damage on every path and in every format, a
 //! path that returns the items of the wrong time, and a retention that does not last 35 days. None waits for a real timer, and
 //! none makes an incremental export of the largest items.
 
 use std::collections::BTreeMap;
 
 use lookback_cases::case::Case;
-use lookback_cases::corpus::{Corpus, CorpusError, Source};
+use lookback_cases::corpus::{CorpusError, Source};
 use serde::{Deserialize, Serialize};
 
-/// No gate waits longer than this on a real clock, in seconds.
-const REAL_WAIT_S_MAX: f64 = 900.0;
+use super::Promise;
 
 /// The stories, and the cheapest cases that catch the data mutants which they leave. The mutation tests compute them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,32 +39,13 @@ impl SmokeProfile {
         })
     }
 
-    /// Whether a case belongs to the profile.
-    pub fn includes(&self, case: &Case) -> bool {
-        self.cases.contains_key(&case.id)
+    /// Whether the case with this id belongs to the profile.
+    pub fn includes(&self, id: &str) -> bool {
+        self.cases.contains_key(id) || Promise::is_sampled(id)
     }
 
-    /// Leaves out the cases of generated data whose mutants the stories catch, for a fraction of the cost. Unlike a shared
-    /// table, a story of one path needs no more of a service than they do, except perhaps a clock: so those stay that need none.
-    #[must_use]
-    pub fn for_gate(mut self, corpus: &Corpus) -> Self {
-        let case = |id: &String| corpus.cases.iter().find(|it| it.id == *id);
-        for (replaced, ids) in corpus.replacements() {
-            if case(&replaced).is_some_and(|it| it.waits_s() > REAL_WAIT_S_MAX)
-                && ids
-                    .iter()
-                    .all(|id| case(id).is_some_and(|it| it.kind().is_fixed()))
-            {
-                self.cases.remove(&replaced);
-            }
-        }
-        self
-    }
-
-    /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only what
-    /// smoke needs for a mutant.
+    /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only that of smoke.
     pub fn gate_includes(&self, case: &Case) -> bool {
-        let is_needed = self.cases.get(&case.id).is_some_and(|it| !it.is_empty());
-        is_needed || !(case.has_generated_data() || case.is_slow())
+        self.includes(&case.id) || !(case.has_generated_data() || case.is_slow())
     }
 }

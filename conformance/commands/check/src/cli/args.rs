@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
+use clap::builder::ArgPredicate;
 use clap::{ArgGroup, Args};
-use lookback_cases::finding::Tier;
+use lookback_cases::finding::{RecoveryPath, Tier};
 use lookback_reference_server::ChoiceMode;
 use lookback_service::aws::args::{AwsArgs, BudgetArgs};
 use lookback_service::baseline::BaselineArgs;
@@ -16,11 +17,10 @@ use crate::report::levels::{LEVELS, Level};
 pub const CHECK_EXAMPLES: &str = "\
 Examples:
   lookback check --start-cmd 'moto_server -p {port}' --profile promises
+  lookback check --start-cmd 'moto_server -p {port}' --path export
   lookback check --baseline-cmd 'main/emulator --port {port}' \\
     --start-cmd './emulator --port {port}' --profile gate
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
-  lookback check --endpoint http://127.0.0.1:8000 --filter 'restore/*' \\
-    --html report.html
   lookback check --endpoint http://127.0.0.1:8000 --expectations lookback.json \\
     --update-expectations
 
@@ -30,6 +30,7 @@ is missing, or nothing was judged.";
 pub const MORE_CHECK_EXAMPLES: &str = "\
 Examples:
   lookback check --start-cmd 'moto_server -p {port}' --profile promises
+  lookback check --start-cmd 'moto_server -p {port}' --path export
   lookback check --baseline-cmd 'main/emulator --port {port}' \\
     --start-cmd './emulator --port {port}' --profile gate
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
@@ -98,10 +99,17 @@ pub struct CheckArgs {
         value_name = "PROFILE",
         value_enum,
         default_value = "full",
+        default_value_if("path", ArgPredicate::IsPresent, "gate"),
         hide_default_value = true,
         hide_possible_values = true
     )]
     pub profile: Profile,
+    /// List the broken rules of one recovery path; with a baseline, gate it
+    ///
+    /// The paths are backup, point-in-time, system-backup, export, incremental and import. --verbose tells the story of every defect.
+    /// With another profile than gate, or with --filter, the option only selects cases.
+    #[arg(long, value_name = "NAME", value_parser = super::cases::path_parser(), hide_possible_values = true)]
+    pub path: Option<RecoveryPath>,
     /// Without a baseline: fail only where a verdict differs from those in this file (docs/ci.md)
     #[arg(long, value_name = "FILE")]
     pub expectations: Option<PathBuf>,
@@ -149,13 +157,13 @@ pub struct CheckArgs {
     /// Run the cases of a level: accepts, restores, rewinds, exports or survives (docs/reference/verdicts.md)
     #[arg(long, value_name = "NAME", value_parser = level, help_heading = CASES)]
     pub level: Option<Level>,
-    /// Let only the level decide the exit status: 0 it is reached, 1 a case that counts fails, 3 one was not attempted
+    /// Let only the level decide the exit status: 0 it is reached, 1 a case that counts fails, 3 one was not judged
     #[arg(long, requires = "level", help_heading = CASES)]
     pub gate_on_level: bool,
     /// The lowest severity to check: data (the highest), behaviour or wording (docs/reference/verdicts.md) [default: wording]
     #[arg(long = "tier", value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub tiers: Vec<Tier>,
-    /// What the service does not offer, so that cases that use it are unsupported: a feature such as pitr, an operation, a
+    /// What the service does not offer, so that cases that use it are not judged: a feature such as pitr, an operation, a
     /// group of cases or one case (docs/reports.md); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub lacks: Vec<String>,
@@ -167,7 +175,7 @@ pub struct CheckArgs {
     /// again, finishes those that are due. For services whose clock cannot be moved (docs/aws.md)
     ///
     /// A case may be resumed late by 30 s or 1 % of its wait, whichever is longer. After that a pass still counts, but a failing case is
-    /// indeterminate and starts again. Once everything is judged, the command only repeats the report.
+    /// not judged, and starts again. Once everything is judged, the command only repeats the report.
     ///
     /// FILE survives a crash, after which the case that was running starts again. What it had found still counts, and a table
     /// that is gone fails its case. Only one process can use it at a time. It is
@@ -214,14 +222,14 @@ pub struct CheckArgs {
     /// 1 GiB for each case. It omits retried throttles, checks of the connection and the final sweep.
     #[arg(long, value_name = "FILE", conflicts_with = "resume", help_heading = REPORTS)]
     pub record: Option<PathBuf>,
-    /// Check a file of --record again, offline; list where the model disagrees and which unspecified cases it settles
+    /// Check a file of --record again, offline; list where the model disagrees and which open questions it settles
     ///
     /// To settle a case, write the response as its expectation and replay it with --case. If its requests or waits have changed,
-    /// the case that the file carries judges instead. A case that had not ended when the run stopped is indeterminate.
+    /// the case that the file carries judges instead. A case that had not ended when the run stopped is not judged.
     #[arg(long, value_name = "FILE", help_heading = REPORTS)]
     #[arg(conflicts_with_all = ["endpoint", "aws", "in_process", "choices", "seed", "record", "resume", "lacks", "max_wait"])]
     pub replay: Option<PathBuf>,
-    /// Run the model in this process: no sockets, the same responses each time; cases that need HTTP are unsupported
+    /// Run the model in this process: no sockets, the same responses each time; cases that need HTTP are not judged
     #[arg(long, conflicts_with_all = ["endpoint", "aws"], help_heading = MODEL)]
     pub in_process: bool,
     /// How the model decides what the documentation leaves open
@@ -249,8 +257,8 @@ pub struct CasesArgs {
     #[arg(long, value_name = "DIR")]
     pub corpus: Option<PathBuf>,
     /// Print the clauses of this path in the order of building, with their cases and samples of its files. Its feature in --lacks, such as pitr, does too
-    #[arg(long, value_name = "NAME", value_parser = super::cases::path_names(), conflicts_with = "filters")]
-    pub path: Option<String>,
+    #[arg(long, value_name = "NAME", value_parser = super::cases::path_parser(), conflicts_with = "filters")]
+    pub path: Option<RecoveryPath>,
 }
 
 /// The options of `lookback clauses`.

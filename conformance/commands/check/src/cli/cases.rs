@@ -2,14 +2,13 @@
 
 use std::path::Path;
 
-use clap::builder::PossibleValue;
-use lookback_cases::corpus::Corpus;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::finding::RecoveryPath;
 use lookback_command::{CommandError, print};
 
 use super::args::CasesArgs;
-use super::load_corpus;
-use crate::check::Selection;
+use crate::check::{PathCases, Selection};
 use crate::specification;
 
 pub const EXAMPLES: &str = "Examples:
@@ -21,17 +20,23 @@ fn names(path: RecoveryPath) -> PossibleValue {
     PossibleValue::new(path.name()).alias(path.subject().feature)
 }
 
-pub(super) fn path_names() -> [PossibleValue; RecoveryPath::ALL.len()] {
-    RecoveryPath::ALL.map(names)
+/// Parses the value of `--path`.
+pub(super) fn path_parser() -> impl TypedValueParser<Value = RecoveryPath> {
+    PossibleValuesParser::new(RecoveryPath::ALL.map(names)).try_map(|name| {
+        let mut all = RecoveryPath::ALL.into_iter();
+        all.find(|it| names(*it).matches(&name, false))
+            .ok_or("no such path")
+    })
 }
 
-fn print_path(name: &str, corpus_folder: Option<&Path>) -> Result<(), CommandError> {
-    let (source, corpus) = load_corpus(corpus_folder)?;
-    for path in RecoveryPath::ALL {
-        if names(path).matches(name, false) {
-            print(&specification::of_path(&source, &corpus, path)?);
-        }
-    }
+fn print_path(path: RecoveryPath, corpus_folder: Option<&Path>) -> Result<(), CommandError> {
+    let source = Source::find(corpus_folder)?;
+    let cases = PathCases {
+        path,
+        has_generated_data: false,
+    };
+    let corpus = Corpus::load_selected(&source, &|id| cases.may_include(id))?;
+    print(&specification::of_path(&source, &corpus, path)?);
     Ok(())
 }
 
@@ -40,14 +45,14 @@ fn print_path(name: &str, corpus_folder: Option<&Path>) -> Result<(), CommandErr
 /// # Errors
 /// The corpus cannot be read.
 pub fn run(args: &CasesArgs) -> Result<(), CommandError> {
-    if let Some(name) = &args.path {
-        return print_path(name, args.corpus.as_deref());
+    if let Some(path) = args.path {
+        return print_path(path, args.corpus.as_deref());
     }
     let selection = Selection {
         filters: args.filters.clone(),
         ..Selection::default()
     };
-    let source = lookback_cases::corpus::Source::find(args.corpus.as_deref())?;
+    let source = Source::find(args.corpus.as_deref())?;
     let corpus = Corpus::load_selected(&source, &|id| selection.passes_filters(id))?;
     let chosen = Vec::from_iter(corpus.cases.iter().filter(|it| selection.includes(it)));
     for filter in selection.unused_filters(&chosen) {

@@ -145,7 +145,7 @@ impl<'a> CheckCommand<'a> {
                 .map_err(|why| CommandError(format!("--lacks: {why}")))?;
         let output = RequestedReports::new(args, selection, case_files)?;
         let mut expectation_file = args.expectation_file(corpus_source)?;
-        if !selection.is_by_name() && args.is_external() {
+        if !selection.is_by_name() && selection.path.is_none() && args.is_external() {
             expectation_file.set_measured_with(match args.start_cmd {
                 Some(_) => clock::START_CMD,
                 None => "endpoint",

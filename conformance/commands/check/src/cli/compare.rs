@@ -18,7 +18,7 @@ Examples:
   lookback compare before.json now.json --html now.html
 
 Exit status: 0 no common case got worse, 1 at least one did, 2 a report cannot be used, 3 nothing was \
-compared, or a case that passed has no verdict now.";
+compared, or a case that passed is not judged now.";
 
 /// The options of `lookback compare`.
 #[derive(Clone, Debug, Args)]

@@ -7,7 +7,7 @@ use lookback_command::counted;
 use lookback_engine::pool::Pool;
 
 use super::args::CheckArgs;
-use crate::check::Selection;
+use crate::check::{Promise, Selection};
 
 /// The longest total wait of a case in the quick profile, in seconds. A backup or an export may include writes within a minute of
 /// its request (CONSISTENCY-001), so its content cannot be checked with a shorter wait.
@@ -18,7 +18,7 @@ const QUICK_POLLS_S: f64 = 15.0;
 /// The longest total wait of a case in the profile of the promises, in seconds: a minute before and after one backup, and some. It also limits the wait for a job.
 const PROMISES_WAITS_S: f64 = 200.0;
 
-/// The set of cases to run.
+/// The set of cases to run. Each has all cases of the one before it, except that a real clock leaves only the promises time for long waits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Profile {
     /// The sample of cases that shows which promises are kept.
@@ -60,6 +60,7 @@ impl CheckArgs {
         match self.profile {
             // The runner says why it leaves out a case that waits too long.
             Profile::Promises => true,
+            _ if has_movable_clock && Promise::is_sampled(&case.id) => true,
             // On AWS a restore alone takes minutes, and without such waits three paths would not be judged.
             _ if self.aws.aws
                 && self.is_smoke()

@@ -60,7 +60,7 @@ fn explanation(case: &CaseReport) -> String {
 fn verdict_label(case: &CaseReport) -> &'static str {
     match case.verdict {
         Verdict::Pass => "passes now",
-        verdict => verdict.word(),
+        verdict => verdict.label(),
     }
 }
 

@@ -196,8 +196,8 @@ pub(crate) fn for_triage<'a>(cases: &[&'a CaseReport]) -> VecDeque<(String, Vec<
     for case in ungrouped.into_values() {
         let title = match (case.verdict, case.why()) {
             (Verdict::Pass, _) => "passes now".to_owned(),
-            (verdict, Some(reason)) => format!("{}: {reason}", verdict.word()),
-            (verdict, None) => verdict.word().to_owned(),
+            (verdict, Some(reason)) => format!("{}: {reason}", verdict.label()),
+            (verdict, None) => verdict.label().to_owned(),
         };
         groups_by_verdict.entry(title).or_default().push(case);
     }

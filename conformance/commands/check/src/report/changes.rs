@@ -151,7 +151,7 @@ pub fn outcome_between(before: &Report, now: &Report) -> Outcome {
         outcome = outcome.and(FAILED, &text);
     }
     if now_unjudged > 0 {
-        let text = format!("no verdict for {} that passed before", cases(now_unjudged));
+        let text = format!("not judged: {} that passed before", cases(now_unjudged));
         outcome = outcome.and(NOT_JUDGED, &text);
     }
     if common.attempted == 0 {
@@ -173,7 +173,7 @@ pub fn render(before: &Report, now: &Report) -> String {
             lines.push(format!("{name} ({})", entries.len()));
             lines.extend(entries.iter().map(|change| {
                 let verdict_name =
-                    |verdict: Option<Verdict>| verdict.map_or("not run", Verdict::word);
+                    |verdict: Option<Verdict>| verdict.map_or("not run", Verdict::label);
                 format!(
                     "  {}: {} -> {}  {}",
                     change.id,

@@ -5,6 +5,7 @@
 //! is *strong*.
 
 use lookback_cases::run::Verdict;
+use lookback_cases::verdict::NOT_JUDGED;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -47,14 +48,15 @@ impl Figures {
     }
 
     /// The name of each verdict with its count, in the order of a report.
-    pub(super) fn by_verdict(&self) -> [(&'static str, usize); 7] {
+    pub(super) fn by_verdict(&self) -> [(&'static str, usize); 5] {
         [
             ("pass", self.pass),
             ("fail", self.fail),
             ("weak fail", self.fail_weak),
-            ("unsupported", self.unsupported),
-            ("indeterminate", self.indeterminate),
-            ("unspecified", self.unspecified),
+            (
+                NOT_JUDGED,
+                self.unsupported + self.indeterminate + self.unspecified,
+            ),
             ("pending", self.pending),
         ]
     }

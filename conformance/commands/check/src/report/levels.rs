@@ -175,9 +175,9 @@ impl LevelReport {
             (0, 0) if !self.needs_levels.is_empty() => "its cases pass".to_owned(),
             (0, 0) if self.needs_soak => "all cases pass, no soak yet".to_owned(),
             (0, 0) => "reached".to_owned(),
-            (0, not_attempted) => format!("{not_attempted} not attempted"),
+            (0, not_attempted) => format!("{not_attempted} not judged"),
             (failed, 0) => format!("{failed} fail"),
-            (failed, not_attempted) => format!("{failed} fail, {not_attempted} not attempted"),
+            (failed, not_attempted) => format!("{failed} fail, {not_attempted} not judged"),
         };
         match self.needs_levels.join(", ") {
             needed if needed.is_empty() => own,
@@ -293,9 +293,9 @@ mod tests {
         for (cases, passed, failed, distance) in [
             (0, 0, 0, "not measured"),
             (9, 0, 0, "not measured"),
-            (9, 8, 0, "1 not attempted"),
+            (9, 8, 0, "1 not judged"),
             (9, 7, 2, "2 fail"),
-            (9, 6, 2, "2 fail, 1 not attempted"),
+            (9, 6, 2, "2 fail, 1 not judged"),
             (9, 9, 0, "reached"),
         ] {
             let level = level("restores", cases, passed, failed);
@@ -313,7 +313,7 @@ mod tests {
         let mut passed = report.cases;
         passed.retain(|case| case.id == "restore/passes");
         let levels = LevelReport::of_cases(&corpus(), &passed);
-        assert_eq!(levels[1].distance(), "2 not attempted");
+        assert_eq!(levels[1].distance(), "2 not judged");
     }
 
     #[test]

@@ -154,7 +154,7 @@ impl Outcome {
     pub(crate) fn and_soak_status(self, status: u8) -> Self {
         match status {
             FAILED => self.and(status, "the soak found a violation"),
-            _ => self.and(status, "the soak has no verdict"),
+            _ => self.and(status, "the soak is not judged"),
         }
     }
 
@@ -180,7 +180,7 @@ fn why_nothing_is_judged(report: &Report) -> Option<&'static str> {
     }
     let data_cases = Vec::from_iter(report.cases.iter().filter(|it| it.kind().is_data_case()));
     let has_no_data = !data_cases.is_empty() && data_cases.into_iter().all(is_newly_unsupported);
-    has_no_data.then_some("no data was judged: every backup, export and import is unsupported")
+    has_no_data.then_some("no data was judged: the service offers no backup, export or import")
 }
 
 fn is_newly_unsupported(case: &CaseReport) -> bool {
@@ -200,7 +200,7 @@ pub(crate) fn mostly_unsupported(report: &Report) -> Option<String> {
     let count = cases.filter(|it| is_newly_unsupported(it)).count();
     (count > 0 && count * 2 >= report.cases.len()).then(|| {
         format!(
-            "{count} of {} were not judged, because they are unsupported",
+            "{count} of {} were not judged, because the service lacks what they need",
             counted(report.cases.len(), "case")
         )
     })

@@ -132,8 +132,13 @@ pub(super) fn title(name: &str, versions: &[String]) -> String {
 
 fn cell(figures: &Figures) -> String {
     let mut parts = vec![format!("{}/{}", figures.pass, figures.specified)];
-    for (verdict, count) in figures.by_verdict() {
-        if count > 0 && !matches!(verdict, "pass" | "unspecified") {
+    // A case whose right result is unknown counts for no service.
+    let specified = Figures {
+        unspecified: 0,
+        ..figures.clone()
+    };
+    for (verdict, count) in specified.by_verdict() {
+        if count > 0 && verdict != "pass" {
             parts.push(format!("{count} {verdict}"));
         }
     }

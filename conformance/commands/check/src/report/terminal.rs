@@ -13,6 +13,7 @@ use super::paths::PathsRow;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing;
 use lookback_cases::run::Verdict;
+use lookback_cases::verdict::NOT_JUDGED;
 
 use super::{CaseReport, Figures, Outcome, Report, actions, causes};
 pub use case::{details_of, headline};
@@ -87,7 +88,8 @@ pub(super) fn render(
     if layout.verbose {
         let mut body = String::new();
         for case in cases {
-            let details = case::render(case, SHOWN_CHARS_MAX, layout.columns);
+            let details = stories::as_preface(case, layout.columns)
+                + &case::render(case, SHOWN_CHARS_MAX, layout.columns);
             body += &(entry(&headline(case), &details) + "\n");
         }
         let table = sanitised(&format!("{}\n\n", table(report)));
@@ -171,9 +173,7 @@ pub fn table(report: &Report) -> Table {
         .into_iter()
         .map(|(verdict, _)| match verdict {
             "weak fail" => "weak\nfail",
-            "unsupported" => "unsup-\nported",
-            "indeterminate" => "indeter-\nminate",
-            "unspecified" => "unspec-\nified",
+            NOT_JUDGED => "not\njudged",
             _ => verdict,
         });
     let mut table = Table::new();

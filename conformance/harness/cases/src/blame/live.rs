@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::source::{findings_of_source, wrong_item};
 use crate::equality::{Canonical, are_equal, canonical_item};
-use crate::finding::{Blamed, Findings, Kind, StepId, Wanted};
+use crate::finding::{Blamed, Findings, Kind, RecoveryPath, StepId, Wanted};
 use crate::judge::generated::{format_brief, repetition};
 use crate::judge::wrong::Wrong;
 use crate::transcript::control::Control;
@@ -41,10 +41,22 @@ pub fn wrong_reading(transcript: &Transcript) -> Option<Findings> {
             label: "items of the source".to_owned(),
             ..step
         };
-        let mut findings = findings_of_source(step, control, wrongs, Blamed::LiveTable, None);
+        let blamed =
+            path_of_shared_write(transcript, &wrongs).map_or(Blamed::LiveTable, Blamed::Path);
+        let mut findings = findings_of_source(step, control, wrongs, blamed, None);
         // The paths were compared all the same.
         findings.0.retain(|it| it.kind != Kind::NotCompared);
         Some(findings)
+    })
+}
+
+/// The path of a copy to which all these keys were written. Its writes have then reached the table that it was made from.
+fn path_of_shared_write(transcript: &Transcript, wrongs: &[Wrong]) -> Option<RecoveryPath> {
+    transcript.tables().find_map(|(latest, table)| {
+        let has_all = wrongs
+            .iter()
+            .all(|it| transcript.is_written(latest, &it.key));
+        table.source.as_ref().filter(|_| has_all).map(|it| it.path)
     })
 }
 

@@ -38,7 +38,8 @@ pub fn cases(corpus: &Corpus) -> Vec<LintWarning> {
             let text = "cites no clause; a case of the catalogue needs the id of one from corpus/clauses in `clauses`";
             report(text.to_owned());
         }
-        for clause in &case.clauses {
+        let of_steps = case.program().calls().filter_map(|it| it.clause.as_ref());
+        for clause in case.clauses.iter().chain(of_steps) {
             if !corpus.clauses.contains_key(clause) {
                 report(format!(
                     "cites {clause}, which is no clause of corpus/clauses; correct the id, or move it to `why`"

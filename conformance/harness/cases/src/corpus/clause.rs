@@ -15,6 +15,9 @@ pub struct Clause {
     pub statement: String,
     /// Exact details that accompany the statement: numbers, JSON field names and message texts.
     pub facts: Option<String>,
+    /// Whether it is only about the text of a message, so that no other difference breaks it.
+    #[serde(default)]
+    pub is_wording: bool,
     /// How well the sources support it.
     pub strength: Strength,
     /// The documentation pages and measurements that support it.

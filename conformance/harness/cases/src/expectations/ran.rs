@@ -8,11 +8,12 @@ use crate::case::Case;
 use crate::verdict::{CaseResult, Verdict};
 
 /// The fields of a case file that do not decide which responses it accepts.
-const REMARKS: [&str; 8] = [
+const REMARKS: [&str; 9] = [
     "$schema",
     "title",
     "why",
     "note",
+    "clause",
     "clauses",
     "records",
     "replaces",

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::Expectations;
 use crate::finding::Tier;
 use crate::knowledge::{Strictness, Weight};
+use crate::program::GENERATED;
 use crate::stored::reason::kind_of;
 use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseResult, Verdict};
@@ -98,6 +99,12 @@ impl Rules {
             (Verdict::Indeterminate, _) => Standing::Unsettled,
             (Verdict::Fail, _) if is_weak && known.is_none() => Standing::Weak,
             (Verdict::Unsupported, Verdict::Pass) if !self.wants_everything => Standing::Expected,
+            // A generated program may only have asked whether the service offers a feature.
+            (Verdict::Unsupported, Verdict::Pass)
+                if run.id.starts_with(GENERATED) && recorded_verdict.is_none() =>
+            {
+                Standing::Expected
+            }
             _ => Standing::Unexpected,
         }
     }

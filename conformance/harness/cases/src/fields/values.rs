@@ -1,8 +1,10 @@
 //! Compares one value of the service with that of the model, by the class of its field.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
+
+use super::description::source_table;
 
 use super::classes::{FieldClass, KnowledgeRow};
 use super::compare::DescriptionWalk;
@@ -42,6 +44,8 @@ pub(super) struct Memory {
     /// The longest time that a call has taken.
     pub latency_s: f64,
     pub lifetimes: Lifetimes,
+    /// The tables whose recovery period was lengthened since recovery was turned on.
+    pub lengthened: BTreeSet<String>,
 }
 
 impl Memory {
@@ -377,6 +381,14 @@ impl DescriptionWalk<'_> {
             format!("a time from {from_s:.0} to {to_s:.0}"),
             json!({ operator: format!("${{{variable}}}") }),
         );
-        Some(wrong.with(variable, clock_before(step, offset_s)))
+        let wrong = wrong.with(variable, clock_before(step, offset_s));
+        let table = source_table(self.call.input).unwrap_or_default();
+        let reaches_back = name == "EarliestRestorableDateTime" && shown_s < from_s;
+        Some(
+            match reaches_back && self.memory.lengthened.contains(table) {
+                true => wrong.by("PITR-CFG-018"),
+                false => wrong,
+            },
+        )
     }
 }

@@ -1,22 +1,24 @@
 //! Collects the calls of a journal that explain a finding. `Journal::result` attaches them to the finding as a [`Told`], from which
 //! reports print the [story](lookback_reporting::story) of the failure.
 //!
-//! This module finds the failing call, and [`relevance`](super::relevance) the earlier ones that it depends on. A story shows only the
+//! This module finds the failing call, and `relevance` and `feeds` the earlier ones that it depends on. A story shows only the
 //! writes of one wrong item. All writes are kept here nevertheless, because the code that reports the finding may later pick another of
 //! its wrong items as the example.
 //!
 //! An [`TimelineEntry`] is a request, an upload to S3 or a restart. A *change* is an entry that is no read, and so may have changed the service.
 
 use std::cell::LazyCell;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use lookback_client::Caller;
-use lookback_protocol::wire::Operation::{DeleteBackup, ListBackups};
+use lookback_protocol::wire::Operation::{CreateTable, DeleteBackup, ListBackups};
 use lookback_reporting::story::Event;
 use lookback_reporting::story::plain::{self, TableDefinition};
 use serde_json::Value;
 
 use super::Journal;
+use super::feeds::feeding_steps;
 use super::relevance::Relevance;
 use super::split::SplitBatch;
 use super::timeline::{Timeline, TimelineEntry};
@@ -34,6 +36,8 @@ const UNFILTERED_CHANGES_MAX: usize = 5;
 const UNFILTERED_SHRUNK_CHANGES_MAX: usize = 14;
 /// A wrong field of a response depends on the items that were written if its JSON pointer contains one of these, as `/ItemCount` does.
 const FIELDS_THAT_DEPEND_ON_ITEMS: [&str; 3] = ["Count", "Size", "/ImportStatus"];
+/// A failure is about billing if the name of a field of its request, or of the wrong field, contains one of these.
+const BILLING_WORDS: [&str; 2] = ["BillingMode", "Throughput"];
 
 impl Journal {
     /// Attaches events to the first findings. Event times count only the case's own waits, so they are the same in every run.
@@ -55,6 +59,7 @@ impl Journal {
             }
             let told = told_of(
                 &timeline,
+                program,
                 finding,
                 quoted_request.as_deref(),
                 unfiltered_max,
@@ -67,6 +72,7 @@ impl Journal {
 /// The calls of one finding; `None` if the timeline has no call to which it could belong.
 fn told_of(
     timeline: &Timeline<'_>,
+    program: &Program,
     finding: &Finding,
     quoted_request: Option<&str>,
     unfiltered_max: usize,
@@ -100,7 +106,8 @@ fn told_of(
         recovery_points_s: recovery_points_s(timeline, &input),
         is_about_items: is_about_items(finding, failing),
     };
-    add_earlier_calls(&mut calls, timeline, &changes, relevance.as_ref());
+    let choice = Choice::new(program, finding, failing, &changes, relevance);
+    add_earlier_calls(&mut calls, timeline, earlier, &choice);
     let cause = match failed_creation {
         Some(_) => Some(EarlierCause::FailedCreation {
             operation: failing.request?.operation.clone(),
@@ -109,45 +116,113 @@ fn told_of(
         }),
         None => deleted_backup(finding, failing, &changes),
     };
-    Some(Told::new(calls, cause, finding))
+    Some(Told::new(calls, cause, timeline.clock.clone(), finding))
 }
 
-/// Adds to `calls` every write among the `changes`, marked as relevant or not, and the other changes that are relevant. Without a
-/// `relevance`, all are relevant.
+/// Which of the earlier calls explain a failing one.
+struct Choice {
+    /// Without it, all changes are relevant.
+    relevance: Option<Relevance>,
+    /// The positions of the steps whose responses have fed the failing call, or a relevant one.
+    feeding_steps: BTreeSet<usize>,
+    /// Whether the failure is about billing or capacity, so that it matters how a table was defined.
+    is_about_billing: bool,
+}
+
+impl Choice {
+    fn new(
+        program: &Program,
+        finding: &Finding,
+        failing: &TimelineEntry<'_>,
+        changes: &[&TimelineEntry<'_>],
+        relevance: Option<Relevance>,
+    ) -> Self {
+        let is_shown = |it: &&TimelineEntry<'_>| {
+            !it.is_write() && relevance.as_ref().is_none_or(|all| all.includes(it))
+        };
+        let shown = changes.iter().copied().filter(is_shown).chain([failing]);
+        let shown = BTreeSet::from_iter(shown.filter_map(|it| it.step.index));
+        let input = failing.input();
+        let fields = input.fields("").map(|(name, _)| name.as_str());
+        let mut subjects = fields.chain(finding.pointer());
+        Self {
+            feeding_steps: feeding_steps(program, &shown),
+            is_about_billing: !input.has("KeySchema")
+                && subjects.any(|it| BILLING_WORDS.iter().any(|word| it.contains(word))),
+            relevance,
+        }
+    }
+
+    fn is_relevant(&self, change: &TimelineEntry<'_>) -> bool {
+        self.relevance.as_ref().is_none_or(|it| it.includes(change))
+    }
+
+    /// Whether a story shows an entry that is no write. Of a read that was repeated, it shows the last try.
+    fn shows(&self, entry: &TimelineEntry<'_>, next: Option<&TimelineEntry<'_>>) -> bool {
+        if entry.is_read() {
+            let is_last = next.is_none_or(|it| it.step != entry.step);
+            let position = entry.step.index;
+            // A story calls that by the name of its table anyway.
+            let is_arn_of_table = matches!(entry.bound[..], [(it, _)] if it.ends_with("/TableArn"));
+            return is_last
+                && !is_arn_of_table
+                && position.is_some_and(|it| self.feeding_steps.contains(&it));
+        }
+        let defines_billing = self.is_about_billing && entry.operation() == Some(CreateTable);
+        (is_change(entry) || defines_billing) && self.is_relevant(entry)
+    }
+}
+
+/// Adds to `calls` every earlier write, marked as relevant or not, and the other entries that the `choice` shows.
 fn add_earlier_calls(
     calls: &mut StoryCalls,
     timeline: &Timeline<'_>,
-    changes: &[&TimelineEntry<'_>],
-    relevance: Option<&Relevance>,
+    earlier: &[TimelineEntry<'_>],
+    choice: &Choice,
 ) {
-    for change in changes {
-        let is_relevant = relevance.is_none_or(|relevance| relevance.includes(change));
-        if let Some(written) = written_by(change) {
+    let definition = match choice.is_about_billing {
+        true => TableDefinition::Billing,
+        false => TableDefinition::Hidden,
+    };
+    for (position, entry) in earlier.iter().enumerate() {
+        if let Some(written) = written_by(entry) {
             calls.earlier.push(Earlier::Write(StoryWrite {
-                at_s: change.at_s,
-                is_relevant,
+                at_s: entry.at_s,
+                is_relevant: choice.is_relevant(entry),
                 written,
             }));
-        } else if is_relevant {
-            let input = change.input();
+        } else if choice.shows(entry, earlier.get(position + 1)) {
+            let input = entry.input();
             calls
                 .recovery_points_s
                 .extend(recovery_points_s(timeline, &input));
-            let event = event(
-                timeline,
-                change,
-                &input,
-                &remarks_on_earlier_call(change),
-                TableDefinition::Hidden,
-            );
+            let remarks = remarks_on_earlier_call(entry);
+            let mut event = event(timeline, entry, &input, &remarks, definition);
+            if entry.is_read() {
+                event.details += &used_values(timeline, entry);
+            }
             calls.earlier.push(Earlier::Call(event));
         }
     }
 }
 
+/// What later steps use of a response, as in ` returns EarliestRestorableDateTime=00:00:00`. Empty if that is no single value.
+fn used_values(timeline: &Timeline<'_>, entry: &TimelineEntry<'_>) -> String {
+    let named = entry.bound.iter().map(|&(pointer, value)| {
+        let name = pointer.rsplit('/').next().unwrap_or_default();
+        (name, value.clone())
+    });
+    let since_start = |timestamp| timeline.clock.seconds_since_start(timestamp);
+    match plain::request(&named.collect(), TableDefinition::Shown, &since_start) {
+        values if values.is_empty() => values,
+        values => format!(" returns {values}"),
+    }
+}
+
 /// The position in `calls` of the call that a finding is about. `quoted_request` is the text of a request, as the finding cites it.
 ///
-/// Prefers the quoted call of the finding's step, then the last call of that step, and then the quoted call of any step.
+/// Prefers the quoted call of the finding's step, then the last call of that step, and then the quoted call of any step. A step that has
+/// sent no call of its own, such as one that looks into S3, gets the last one before it.
 fn position_of_failing_call(
     calls: &[TimelineEntry<'_>],
     finding: &Finding,
@@ -156,11 +231,15 @@ fn position_of_failing_call(
     let is_of_step = |entry: &TimelineEntry<'_>| *entry.step == finding.step;
     let is_quoted =
         |entry: &TimelineEntry<'_>| quoted_request.is_some_and(|quote| entry.is_quoted_by(quote));
+    let is_earlier = |entry: &TimelineEntry<'_>| {
+        entry.step.index.is_some() && entry.step.index < finding.step.index
+    };
     calls
         .iter()
         .rposition(|entry| is_of_step(entry) && is_quoted(entry))
         .or_else(|| calls.iter().rposition(is_of_step))
         .or_else(|| calls.iter().position(is_quoted))
+        .or_else(|| calls.iter().rposition(is_earlier))
 }
 
 /// Whether an entry may have changed something. Of the runner's preparation of tables, only the initial items are of interest.
@@ -213,7 +292,7 @@ fn recovery_points_s(timeline: &Timeline<'_>, input: &Value) -> Vec<u64> {
     let times = values_of_fields(input, &|name| name.ends_with("Time"));
     let timestamps_s = times.iter().filter_map(Value::as_f64);
     timestamps_s
-        .filter_map(|it| timeline.seconds_since_start(it))
+        .filter_map(|it| u64::try_from(timeline.clock.seconds_since_start(it)?).ok())
         .collect()
 }
 
@@ -303,7 +382,7 @@ fn event(
         // A case may send a body that is no JSON.
         Value::Null => Value::from(String::from_utf8_lossy(&request.body)).to_string(),
         _ => plain::request(input, definition, &|timestamp| {
-            timeline.seconds_since_start(timestamp)
+            timeline.clock.seconds_since_start(timestamp)
         }),
     };
     Event::new(

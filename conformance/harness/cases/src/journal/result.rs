@@ -5,7 +5,7 @@
 //! and can neither pass nor fail.
 
 use super::mismatches::Mismatches;
-use super::{Fact, Journal, Stop, Weight};
+use super::{Fact, Journal, Stop, Weight, assertions};
 use crate::case::typed::untyped;
 use crate::finding::{Finding, Findings};
 use crate::program::{Action, Program, flattened};
@@ -41,8 +41,10 @@ impl Journal {
         };
         // Attach to each finding the requests that explain it.
         if let Some(Findings(findings)) = &mut result.failure {
+            assertions::cite(program, findings);
             self.attach_events(program, findings);
         }
+        assertions::cite(program, &mut trail.further_findings);
         self.attach_events(program, &mut trail.further_findings);
         result.trail = trail;
         result.observed = self.observed();

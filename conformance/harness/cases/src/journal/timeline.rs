@@ -17,7 +17,7 @@ use crate::case::fault::Fault;
 use crate::finding::StepId;
 use crate::json::{Json, body_of};
 use crate::program::{Action, Program};
-use crate::story::S3File;
+use crate::story::{S3File, StoryClock};
 use crate::transcript::writes::writes_items;
 
 /// A finding may truncate the request body that it quotes, but keeps at least this many bytes.
@@ -28,7 +28,7 @@ pub struct Timeline<'j> {
     pub entries: Vec<TimelineEntry<'j>>,
     /// The lines of each export with wrong items, by the step that has read them.
     pub downloads: Vec<(&'j StepId, &'j Arc<S3File>)>,
-    clock_readings: Vec<ClockReading>,
+    pub clock: StoryClock,
 }
 
 /// A request to DynamoDB or an upload to S3. An entry with neither `request` nor `upload` is a restart of the service.
@@ -45,13 +45,8 @@ pub struct TimelineEntry<'j> {
     pub message: Option<&'j str>,
     /// The ARN of the backup, restore, export or import that the request has started.
     pub job_arn: Option<&'j str>,
-}
-
-struct ClockReading {
-    /// The timestamp that the service's clock has shown.
-    shown_s: f64,
-    /// The seconds that the case had waited by then.
-    at_s: f64,
+    /// The values of the response that later steps use, each after its JSON pointer.
+    pub bound: Vec<(&'j str, &'j Value)>,
 }
 
 impl<'j> Timeline<'j> {
@@ -70,11 +65,16 @@ impl<'j> Timeline<'j> {
                 error: None,
                 message: None,
                 job_arn: None,
+                bound: Vec::new(),
             };
             match fact {
                 Fact::Waited(seconds) => at_s += seconds,
-                &Fact::ClockShowed(shown_s) => {
-                    timeline.clock_readings.push(ClockReading { shown_s, at_s });
+                &Fact::ClockShowed(shown_s) => timeline.clock.note_reading(shown_s, at_s),
+                &Fact::TableCreatedAt(shown_s) => timeline.clock.note_creation(shown_s, at_s),
+                Fact::Bound(pointer, value) => {
+                    if let Some(last) = timeline.entries.last_mut().filter(|it| it.step == step) {
+                        last.bound.push((pointer, value));
+                    }
                 }
                 // The journal has no fact for the restart itself, so the other facts of a restarting step are taken as the sign of it.
                 _ if is_restart => timeline.add_restart(entry),
@@ -119,16 +119,6 @@ impl<'j> Timeline<'j> {
     fn add_request(&mut self, next: TimelineEntry<'j>) {
         self.entries.pop_if(|last| last.is_retried_by(&next));
         self.entries.push(next);
-    }
-
-    /// Converts a timestamp of the service to the seconds since the start, by the nearest reading of its clock.
-    pub fn seconds_since_start(&self, timestamp_s: f64) -> Option<u64> {
-        let distance_ms =
-            |reading: &&ClockReading| ((reading.shown_s - timestamp_s).abs() * 1e3) as u64;
-        let nearest = self.clock_readings.iter().min_by_key(distance_ms)?;
-        let seconds = nearest.at_s + timestamp_s - nearest.shown_s;
-        // A time before the start is negative, and has no result.
-        u64::try_from(seconds.round() as i64).ok()
     }
 }
 

@@ -1,4 +1,4 @@
-//! Chooses the rule that a story or a test cites for a finding: that of the row of what differs, or none.
+//! Chooses the rule that a story or a test cites for a finding: the one that its assertion carries, that of the row of what differs, or none.
 //!
 //! Wrong items are no fault of one member. They break the rule of the recovery path that is blamed, of the option by which a read
 //! selects them, or of the write that has stored them. Which options and writes matter is known only once a case has been shrunk,
@@ -28,6 +28,9 @@ const COMPLETE_CHANGES: &str = "CONSISTENCY-007";
 /// The rules by which the indexes of an imported table, and of a restored one, agree with its items.
 const IMPORTED_INDEXES: &str = "IMPORT-051";
 const RESTORED_INDEXES: &str = "CONSISTENCY-008";
+/// The rules by which an export has its two manifests.
+const SUMMARY_IS_WRITTEN: &str = "EXPORT-FORMAT-012";
+const FILE_MANIFEST: &str = "EXPORT-FORMAT-008";
 
 const FIRST_SERVER_ERROR: u16 = 500;
 
@@ -126,7 +129,7 @@ pub fn rule_of_items(
 pub fn rule_of_files(finding: &Finding) -> Option<&'static str> {
     match (&finding.got, &finding.insight) {
         (Got::OtherFormat, _) => Some("EXPORT-FORMAT-023"),
-        (_, Some(Insight::UnreadableManifest(_))) => Some("EXPORT-FORMAT-008"),
+        (_, Some(Insight::UnreadableManifest(_))) => Some(FILE_MANIFEST),
         _ => None,
     }
 }
@@ -166,12 +169,22 @@ impl<'f, 'c> Citation<'f, 'c> {
     fn own_rule(&self) -> Option<&'f str> {
         let finding = self.finding;
         if finding.is_broken_relation()
+            && finding.assertion.is_none()
             && self.operation != Operation::DescribeTable.name()
             && let Some(rule) = self.rule_of_member()
         {
             return Some(rule);
         }
-        finding.clause.as_deref()
+        finding.clause.as_deref().or(self.rule_of_assertion())
+    }
+
+    /// If a request was rightly rejected, but with another error, the rule about that error says more.
+    fn rule_of_assertion(&self) -> Option<&'f str> {
+        let finding = self.finding;
+        let is_rejected = finding.got.reply().is_some_and(|it| it.status == 400);
+        let has_other_error = is_rejected && finding.is_wrong_status_or_error();
+        let is_explained = finding.harm().is_some() || has_other_error && self.rule().is_some();
+        finding.asserted.as_deref().filter(|_| !is_explained)
     }
 
     fn rule(&self) -> Option<&'static str> {
@@ -316,7 +329,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         let is_transaction = self.operation == Operation::TransactWriteItems.name();
         let rejected = |code: ErrorCode| AnswerKind::Rejected(code.name());
         let expected = match &self.finding.wanted {
-            _ if self.finding.is_wrong_rejection() => AnswerKind::Accepted,
+            _ if self.finding.narrowed().is_wrong_rejection() => AnswerKind::Accepted,
             Wanted::Error(names) => AnswerKind::Rejected(names.first()?),
             Wanted::Invalid(_) => rejected(ErrorCode::ValidationException),
             Wanted::FailedCondition(_) if is_transaction => {
@@ -338,11 +351,12 @@ impl<'f, 'c> Citation<'f, 'c> {
             has_missing_table: false,
             is_minimal: self.is_minimal(),
         };
-        ruling_of_rows(call, expected, found)?.rule()
+        let rule = ruling_of_rows(call, expected, found)?.rule();
+        rule.filter(|it| !super::is_wording(it))
     }
 
     fn rule_of_member(&self) -> Option<&'static str> {
-        let mut pointer = self.finding.pointer()?.to_owned();
+        let mut pointer = self.finding.narrowed().pointer()?.to_owned();
         // A step that follows pages compares the list that it has collected, which is the first row of each listing.
         if matches!(self.finding.step.kind, StepKind::Pages(_)) {
             let list = table::rows_of(Topic::Response, self.operation).first()?;
@@ -376,6 +390,11 @@ impl<'f, 'c> Citation<'f, 'c> {
 pub(super) fn rule_of_manifest(finding: &Finding) -> Option<&'static str> {
     let pointer = finding.wildcard_pointer()?.replace("/*", "");
     let path = pointer.strip_prefix('/')?;
+    match path {
+        "summary" => return Some(SUMMARY_IS_WRITTEN),
+        "files" => return Some(FILE_MANIFEST),
+        _ => {}
+    }
     let files = ["manifest-summary.json", "manifest-files.json"].into_iter();
     let mut rows = files.flat_map(|it| table::rows_of(Topic::Recovery, it));
     Some(rows.find(|it| it.path == path)?.row.clause)

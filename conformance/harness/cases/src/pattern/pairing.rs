@@ -4,9 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::matches;
+use super::{matches, matching};
 use crate::finding::{Finding, Got, Shown, Wanted};
 use crate::json::elements;
+
+/// The fields that identify the entries of listings.
+const ARNS: [&str; 3] = ["BackupArn", "ExportArn", "ImportArn"];
 
 /// `$unordered` requires one element for each pattern, in any order, and no other elements. `$contains` requires an element for
 /// each pattern; two patterns may share one.
@@ -17,9 +20,9 @@ pub(super) fn compare(
     at: &str,
     found: &mut Vec<Finding>,
 ) {
-    let mut report = |at: &str, wanted, it| found.push(Finding::at(at, wanted, Got::of(Some(it))));
+    let finding = |at: &str, wanted, it| Finding::at(at, wanted, Got::of(Some(it)));
     let Some(values) = value.as_array() else {
-        return report(at, Wanted::Array, value);
+        return found.push(finding(at, Wanted::Array, value));
     };
     let patterns = elements(argument);
     let pairs = (name == "$unordered").then(|| maximum_matching(patterns, values));
@@ -29,14 +32,38 @@ pub(super) fn compare(
             None => values.iter().any(|it| matches(pattern, Some(it))),
         };
         if !has_element {
-            report(at, Wanted::Element(Shown::of(pattern)), value);
+            found.push(Finding {
+                plainer: difference_of_meant_element(pattern, values, at).map(Into::into),
+                ..finding(at, Wanted::Element(Shown::of(pattern)), value)
+            });
         }
     }
     for (index, value) in values.iter().enumerate() {
         if pairs.as_ref().is_some_and(|it| !it.contains_key(&index)) {
-            report(&format!("{at}/{index}"), Wanted::NoFurtherElement, value);
+            let at = format!("{at}/{index}");
+            found.push(finding(&at, Wanted::NoFurtherElement, value));
         }
     }
+}
+
+/// The first difference of the entry of a listing that a pattern is meant for: the one with its ARN, or else one that only lacks fields.
+fn difference_of_meant_element(pattern: &Value, values: &[Value], at: &str) -> Option<Finding> {
+    let fields = pattern.as_object()?;
+    let own_arn = fields
+        .iter()
+        .find(|(name, _)| ARNS.contains(&name.as_str()));
+    let entries = values.iter().enumerate();
+    let mut entries = entries.filter(|(_, it)| ARNS.iter().any(|name| it.get(name).is_some()));
+    entries.find_map(|(index, value)| {
+        let mut differences = Vec::new();
+        let at = format!("{at}/{index}");
+        matching::compare(pattern, Some(value), &at, &mut differences);
+        let is_meant = match own_arn {
+            Some((name, arn)) => arn.is_string() && value.get(name) == Some(arn),
+            None => differences.iter().all(|it| it.got == Got::Nothing),
+        };
+        differences.into_iter().next().filter(|_| is_meant)
+    })
 }
 
 /// A maximum bipartite matching: for the index of each paired element, that of its pattern.

@@ -279,6 +279,11 @@ impl Action {
         }
     }
 
+    /// The label of a step that compares all items of a table.
+    pub(crate) fn label_of_scan(table: &str) -> String {
+        format!("items of {table}")
+    }
+
     /// A short description for reports, such as `CreateBackup` or `wait 5 s`.
     pub fn label(&self) -> String {
         match self {
@@ -292,7 +297,7 @@ impl Action {
             Self::Table(step) => format!("table {} becomes {}", step.table, step.becomes),
             Self::Items(step) => match &step.index {
                 Some(index) => format!("items of {} by index {index}", step.items),
-                None => format!("items of {}", step.items),
+                None => Self::label_of_scan(&step.items),
             },
             Self::Pages(step) => format!("all pages of {}", step.pages),
             Self::Put(step) => format!("put {}", step.put),

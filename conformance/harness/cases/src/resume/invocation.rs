@@ -217,9 +217,9 @@ pub fn finish(store: &ResumeStore) -> Result<String, CommandError> {
     }
     match without_verdict {
         0 => {}
-        1 => text.push_str("1 case has no verdict; the next run starts it again\n"),
+        1 => text.push_str("1 case is not judged; the next run starts it again\n"),
         count => text.push_str(&format!(
-            "{count} cases have no verdict; the next run starts them again\n"
+            "{count} cases are not judged; the next run starts them again\n"
         )),
     }
     Ok(text)

@@ -24,6 +24,7 @@ const LISTINGS: [(&str, &str, &str); 4] = [
 
 /// What is wrong, as a sentence.
 pub fn title(finding: &Finding) -> String {
+    let finding = &*finding.narrowed();
     title_of_earlier_cause(finding)
         .or_else(|| title_of_counted_items(finding))
         // Exports, imports, and steps that wait for a status.
@@ -34,6 +35,7 @@ pub fn title(finding: &Finding) -> String {
         .or_else(|| title_of_poll_without_status(finding))
         // Differences from the JSON that a step expects.
         .or_else(|| title_of_export_files(finding))
+        .or_else(|| title_of_objects(finding))
         .or_else(|| title_of_listing(finding))
         .or_else(|| title_of_empty_list(finding))
         .or_else(|| title_of_returned_items(finding))
@@ -48,6 +50,9 @@ pub fn title(finding: &Finding) -> String {
 fn general_title(finding: &Finding) -> String {
     if finding.is_wrong_acceptance() {
         return format!("{} succeeds, but has to fail", finding.operation());
+    }
+    if finding.place == Place::Body && finding.harm().is_none() {
+        return format!("{} returns a wrong body", finding.operation());
     }
     without_usual_status(&plain::names(&words::cause(finding)))
 }
@@ -118,6 +123,9 @@ fn title_of_counted_items(finding: &Finding) -> Option<String> {
         return None;
     }
     let sentence = format!("{} {}", holder_of_items(finding), wrong_items(finding)?);
+    if finding.step.kind == (StepKind::Items { reads_index: true }) {
+        return Some(format!("an index of {sentence}"));
+    }
     if finding.is_of_scan() {
         return Some(sentence);
     }
@@ -234,6 +242,17 @@ fn wrong_field_of_response(finding: &Finding) -> Option<String> {
     Some(field.to_owned())
 }
 
+/// The title of a step that looks into S3 itself.
+fn title_of_objects(finding: &Finding) -> Option<String> {
+    let title = match (finding.operation(), &finding.got) {
+        ("objects", _) => "the bucket has other objects than DynamoDB writes",
+        ("object", Got::Nothing | Got::Reply(_)) => "an object is missing from S3",
+        ("object", _) => "an object in S3 is missing, or is not as DynamoDB writes it",
+        _ => return None,
+    };
+    Some(title.to_owned())
+}
+
 /// The title of a List operation whose list is present, but wrong.
 fn title_of_listing(finding: &Finding) -> Option<String> {
     let pointer = pointer_into_pattern(finding)?;
@@ -295,7 +314,7 @@ fn how_listing_is_wrong(finding: &Finding, noun: &str) -> String {
         return format!("lists no {noun}");
     }
     match &finding.wanted {
-        Wanted::Element(_) => format!("omits one of the {noun}s"),
+        Wanted::Element(_) => format!("does not list the expected {noun}"),
         Wanted::Operator(name, _) if name == "$lacks" => format!("lists one {noun} too many"),
         Wanted::NoFurtherElement | Wanted::Elements(0, _) => format!("lists one {noun} too many"),
         Wanted::Elements(..) => format!("lists a wrong number of {noun}s"),
@@ -334,6 +353,8 @@ fn title_of_export_files(finding: &Finding) -> Option<String> {
         }
         ["sums", ..] => "an export reports a wrong number of items".to_owned(),
         ["keys", ..] => "an export writes other objects to S3 than DynamoDB does".to_owned(),
+        ["data", ..] => "an export has other data files than DynamoDB writes".to_owned(),
+        ["encryption", ..] => "the files of an export are not encrypted as requested".to_owned(),
         ["lines", ..] => "a data file of an export has a wrong line".to_owned(),
         _ => format!("an export's files have {how}"),
     })

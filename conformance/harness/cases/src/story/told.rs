@@ -8,7 +8,7 @@ use lookback_reporting::story::Event;
 use serde_json::Value;
 
 use super::calls::StoryCalls;
-use super::keys;
+use super::{StoryClock, keys};
 use crate::finding::Finding;
 
 /// A finding keeps the requests and files of its case only up to this size, because a run may have hundreds of failures.
@@ -18,6 +18,7 @@ const KEPT_BYTES_MAX: usize = 512 << 10;
 pub struct Told {
     kept: Kept,
     pub(super) cause: Option<EarlierCause>,
+    pub(super) clock: StoryClock,
 }
 
 enum Kept {
@@ -48,7 +49,12 @@ pub(crate) enum EarlierCause {
 }
 
 impl Told {
-    pub(crate) fn new(calls: StoryCalls, cause: Option<EarlierCause>, finding: &Finding) -> Self {
+    pub(crate) fn new(
+        calls: StoryCalls,
+        cause: Option<EarlierCause>,
+        clock: StoryClock,
+        finding: &Finding,
+    ) -> Self {
         let kept = if calls.size_bytes() <= KEPT_BYTES_MAX {
             Kept::Calls(calls)
         } else {
@@ -59,7 +65,7 @@ impl Told {
                 of_others: calls.events(None),
             }
         };
-        Self { kept, cause }
+        Self { kept, cause, clock }
     }
 
     /// The events of the story about the item with this key, if there is one.

@@ -209,6 +209,11 @@ impl Transcript {
 
     /// An import of an export has the source of that export.
     fn add_imported(&mut self, caller: Caller, input: &Value, answer: &Answer) -> Option<()> {
+        let arn = answer.text("/ImportTableDescription/ImportArn");
+        // A request that is repeated with its token gets the first import again, and does not bring back a table that was deleted.
+        if arn.is_some() && self.tables.iter().any(|it| it.import_arn.as_deref() == arn) {
+            return None;
+        }
         let parameters = input.get("TableCreationParameters")?;
         let prefix = input.text("/S3BucketSource/S3KeyPrefix");
         let path = RecoveryPath::Import;
@@ -221,7 +226,6 @@ impl Transcript {
         };
         let name = parameters.text("TableName")?;
         let table = self.add(caller, name, definition_of(parameters, None), Some(source))?;
-        let arn = answer.text("/ImportTableDescription/ImportArn");
         table.import_arn = arn.map(str::to_owned);
         Some(())
     }

@@ -116,7 +116,6 @@ impl OrdinaryPlan {
     pub fn features() -> impl Iterator<Item = Feature> {
         let unused = [
             Feature::DeletionProtection,
-            Feature::IncrementalExports,
             Feature::OpenPeriods,
             Feature::FilteredExports,
             Feature::IonImports,

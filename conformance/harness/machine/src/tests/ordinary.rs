@@ -54,11 +54,12 @@ const EVENTS: [(&str, &str); 31] = [
     ("DeleteTable", ""),
 ];
 
+/// What an event lies before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Position {
-    BeforeWrite,
-    BeforeCapture,
-    BeforeRecovery,
+    Write,
+    Capture,
+    Recovery,
 }
 
 type Pair = ((&'static str, &'static str), Path, Position);
@@ -171,15 +172,12 @@ fn pairs(script: &Script) -> BTreeSet<Pair> {
         {
             let is_before_capture = at < recovery.captured;
             let positions = [
+                (Position::Write, writes.last().is_some_and(|&it| at < it)),
                 (
-                    Position::BeforeWrite,
-                    writes.last().is_some_and(|&it| at < it),
-                ),
-                (
-                    Position::BeforeCapture,
+                    Position::Capture,
                     is_before_capture && writes.first().is_some_and(|&it| it < at),
                 ),
-                (Position::BeforeRecovery, at > recovery.captured),
+                (Position::Recovery, at > recovery.captured),
             ];
             for &event in events {
                 // A setting counts only on the source, unless that is gone. The other operations may affect any table.
@@ -199,12 +197,12 @@ fn all_pairs() -> BTreeSet<Pair> {
     let mut pairs = BTreeSet::new();
     for event in EVENTS {
         for path in PATHS {
-            pairs.insert((event, path, Position::BeforeWrite));
-            pairs.insert((event, path, Position::BeforeCapture));
+            pairs.insert((event, path, Position::Write));
+            pairs.insert((event, path, Position::Capture));
             // Turning recovery off ends the window.
             let needs_window = matches!(path, Path::PointInTime | Path::Export);
             if !(needs_window && event.1 == "false}") {
-                pairs.insert((event, path, Position::BeforeRecovery));
+                pairs.insert((event, path, Position::Recovery));
             }
         }
     }

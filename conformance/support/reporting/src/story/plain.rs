@@ -22,6 +22,9 @@ const CUT_STRING_CHARS: usize = 20;
 /// DynamoDB keeps 38 digits, so a longer number than this consists largely of zeros.
 const NUMBER_CHARS_MAX: usize = 50;
 
+/// In a [`value`], an object with only this field stands for a [`moment`].
+pub const MOMENT: &str = "$moment";
+
 /// The fields of a request that name the table or job that it is about.
 pub const SUBJECT_FIELDS: [&str; 8] = [
     "TableName",
@@ -34,12 +37,8 @@ pub const SUBJECT_FIELDS: [&str; 8] = [
     "ImportArn",
 ];
 /// The fields that every table's definition has. They rarely matter to a failure.
-const DEFINITION_FIELDS: [&str; 4] = [
-    "KeySchema",
-    "AttributeDefinitions",
-    "BillingMode",
-    "ProvisionedThroughput",
-];
+const KEY_FIELDS: [&str; 2] = ["KeySchema", "AttributeDefinitions"];
+const BILLING_FIELDS: [&str; 2] = ["BillingMode", "ProvisionedThroughput"];
 const IMPORT_PARTS: [&str; 2] = ["TableCreationParameters", "S3BucketSource"];
 /// The kinds of entry in a batch or a transaction.
 const ACTIONS: [&str; 7] = [
@@ -84,6 +83,16 @@ pub fn time(at_s: u64) -> String {
         format!("{hours:02}:{minutes:02}:{seconds:02}")
     } else {
         format!("{days}d {hours:02}:{minutes:02}:{seconds:02}")
+    }
+}
+
+/// A time of the service in a story: the [`time`] since the start, or as in `100 days before the start`.
+pub fn moment(since_start_s: i64) -> String {
+    let length_s = since_start_s.unsigned_abs();
+    match (since_start_s < 0, length_s) {
+        (false, _) => time(length_s),
+        (true, 172_800..) => format!("{} days before the start", (length_s + 43_200) / 86_400),
+        (true, _) => format!("{} before the start", time(length_s)),
     }
 }
 
@@ -259,12 +268,37 @@ fn tagged_value(tag: &str, content: &Value) -> Option<String> {
         ("L", Value::Array(_)) | ("M", Value::Object(_)) | ("$item" | "$unordered", _) => {
             value(content)
         }
+        (MOMENT, Value::Number(since_start_s)) => moment(since_start_s.as_i64()?),
+        (operator, _) if operator.starts_with('$') => pattern(operator, content)?,
         (action, Value::Object(_)) if ACTIONS.contains(&action) => {
             format!("{action}({})", whole_request(content))
         }
         _ => return None,
     };
     Some(shown)
+}
+
+/// What an operator of a case's pattern demands, in words.
+fn pattern(operator: &str, argument: &Value) -> Option<String> {
+    let each = |list: &[Value]| Vec::from_iter(list.iter().map(value));
+    Some(match (operator, argument) {
+        ("$any", Value::Bool(_)) => "anything".to_owned(),
+        ("$type", Value::String(kind)) => format!("any {kind}"),
+        ("$regex", Value::String(regex)) => format!("a text with /{regex}/"),
+        ("$one_of", Value::Array(list)) => each(list).join(" or "),
+        ("$all", Value::Array(list)) => each(list).join(" and "),
+        ("$not", _) if argument.get("$any").is_some() => "nothing".to_owned(),
+        ("$not", _) => format!("anything but {}", value(argument)),
+        ("$exactly", _) => format!("exactly {}", value(argument)),
+        ("$members", _) => format!("exactly the fields {}", value(argument)),
+        ("$contains", Value::Array(list)) => format!("a list with {}", each(list).join(" and ")),
+        ("$lacks", _) => format!("a list without {}", value(argument)),
+        ("$length", _) => format!("a length of {argument}"),
+        ("$at_least", _) => format!("at least {}", value(argument)),
+        ("$at_most", _) => format!("at most {}", value(argument)),
+        ("$near", Value::Array(parts)) => each(parts).join(" give or take "),
+        _ => return None,
+    })
 }
 
 /// `None` if the set is empty or has a malformed member.
@@ -307,6 +341,8 @@ pub fn text(raw: &str) -> String {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum TableDefinition {
     Shown,
+    /// Only its billing is shown.
+    Billing,
     Hidden,
 }
 
@@ -330,7 +366,7 @@ impl FieldKind {
         match name {
             "TableCreationParameters" | "Key" | "Item" => Self::KeyOrItem,
             _ if name.starts_with("ExpressionAttribute") => Self::ExpressionAttributes,
-            _ if DEFINITION_FIELDS.contains(&name) => Self::Definition,
+            _ if KEY_FIELDS.contains(&name) || BILLING_FIELDS.contains(&name) => Self::Definition,
             _ => Self::Other,
         }
     }
@@ -341,15 +377,19 @@ impl FieldKind {
 pub fn request(
     input: &Value,
     definition: TableDefinition,
-    seconds_since_start: &dyn Fn(f64) -> Option<u64>,
+    seconds_since_start: &dyn Fn(f64) -> Option<i64>,
 ) -> String {
     let Some(fields) = input.as_object() else {
         return value(input);
     };
     let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
     let defines_table = input.get("KeySchema").is_some();
-    if defines_table && definition == TableDefinition::Hidden {
-        fields.retain(|(name, _)| FieldKind::of(name) != FieldKind::Definition);
+    if defines_table {
+        fields.retain(|(name, _)| match definition {
+            TableDefinition::Shown => true,
+            TableDefinition::Billing => !KEY_FIELDS.contains(&name.as_str()),
+            TableDefinition::Hidden => FieldKind::of(name) != FieldKind::Definition,
+        });
     }
     fields.sort_by_key(|(name, _)| FieldKind::of(name));
     let shown: Vec<String> = fields
@@ -364,7 +404,7 @@ fn request_field(
     name: &str,
     content: &Value,
     definition: TableDefinition,
-    seconds_since_start: &dyn Fn(f64) -> Option<u64>,
+    seconds_since_start: &dyn Fn(f64) -> Option<i64>,
 ) -> String {
     let is_batch_or_transaction = name.ends_with("Items");
     let needs_no_name = is_batch_or_transaction
@@ -387,7 +427,7 @@ fn request_field(
         }
         Value::Number(timestamp) if name.contains("Time") => {
             match timestamp.as_f64().and_then(seconds_since_start) {
-                Some(at_s) => format!("{name}={}", time(at_s)),
+                Some(at_s) => format!("{name}={}", moment(at_s)),
                 None => format!("{name}={timestamp}"),
             }
         }

@@ -20,7 +20,7 @@ fn a_request_names_its_table_first_and_keeps_an_arn_recognisable() {
         "SourceTableArn": "arn:aws:dynamodb:us-east-1:111122223333:table/lb-my6ll22c0q-12-music",
         "TargetTableName": "lb-my6ll22c0q-12-copy",
     });
-    let seconds_since_start = |timestamp| Some(timestamp as u64 - 1_800_000_000);
+    let seconds_since_start = |timestamp| Some(timestamp as i64 - 1_800_000_000);
     let shown = plain::request(&input, plain::TableDefinition::Shown, &seconds_since_start);
     assert_eq!(
         shown,

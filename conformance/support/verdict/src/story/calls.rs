@@ -160,7 +160,7 @@ impl<'a> Calls<'a> {
         }
         let since_start = |epoch_s: f64| {
             let at_us = self.on_recorder_us(epoch_s);
-            (at_us >= self.start_us).then(|| self.seconds_since_start(at_us) as u64)
+            Some(at_us.saturating_sub(self.start_us) / 1_000_000)
         };
         plain::request(&input, TableDefinition::Hidden, &since_start)
     }

@@ -171,16 +171,19 @@ fn empty_restores_never_pass() {
 }
 
 #[test]
+#[ignore = "takes a minute; .ci/run full runs it"]
 fn empty_exports_never_pass() {
     assert_every_row(Defect::EmptyExports);
 }
 
 #[test]
+#[ignore = "takes a minute; .ci/run full runs it"]
 fn empty_imports_never_pass() {
     assert_every_row(Defect::EmptyImports);
 }
 
 #[test]
+#[ignore = "takes a minute; .ci/run full runs it"]
 fn a_service_that_stores_nothing_never_passes_a_restart() {
     assert_every_row(Defect::StoresNothing);
 }

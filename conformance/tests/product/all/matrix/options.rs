@@ -13,7 +13,7 @@ const CLASSES: [(&str, &str); 7] = [
     ),
     (
         "it narrows what is asked for, and the last line says what it has left out",
-        "case case-file filter profile failed level gate-on-level tier lacks focus steps seconds contract resume only",
+        "case case-file filter path profile failed level gate-on-level tier lacks focus steps seconds contract resume only",
     ),
     (
         "it accepts a failure, or a difference",

@@ -79,7 +79,7 @@ fn as_root_a_go_program_of_another_user_is_traced_without_the_capability() {
     let command = format!("setpriv --reuid=65534 --regid=65534 --clear-groups {command}");
     let ran = check_without_ptrace_capability(&command);
     assert_outcome(&ran, 0, "moved by a tracer\n");
-    assert_outcome(&ran, 0, "1 attempted of 1 specified");
+    assert_outcome(&ran, 0, "1 judged of 1 specified");
 }
 
 #[test]

@@ -175,6 +175,8 @@ impl Search {
         let mut features = BTreeSet::from_iter(generated::features(self.has_real_clock()));
         features.retain(|it| !has_row(*it) || open.contains(it));
         features.retain(|it| !self.is_on_aws || !NOT_ON_AWS.contains(it));
+        // The shortest period of an increment is longer than a real clock allows.
+        features.retain(|it| !self.has_real_clock() || *it != Feature::IncrementalExports);
         drop_unfounded(&mut features);
         features
     }

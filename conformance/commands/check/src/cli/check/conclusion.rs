@@ -95,7 +95,8 @@ impl CheckCommand<'_> {
 
     fn is_full_run(&self) -> bool {
         let selection = self.selection;
-        let is_sample = selection.smoke.is_some() || selection.is_of_promises;
+        let is_sample =
+            selection.smoke.is_some() || selection.is_of_promises || selection.path.is_some();
         !is_sample && !selection.is_by_name() && selection.level.is_none()
     }
 
@@ -183,7 +184,9 @@ impl CheckCommand<'_> {
             print(&clock::unseen(self.args, &self.cases, &results.runs));
         }
         if report.exit_status() != 0 {
-            print(&pytest::hint(self.args, report).unwrap_or_default());
+            if report.rules.is_empty() {
+                print(&pytest::hint(self.args, report).unwrap_or_default());
+            }
             // Suggests `--lacks` for capabilities that the target rejected in two cases or more, or in the only case.
             let lacks = results.options.shared.lacks();
             for suggestion in lacks.suggestions(results.case_count.min(2)).values() {

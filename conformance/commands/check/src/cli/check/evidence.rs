@@ -17,6 +17,7 @@ impl CheckArgs {
             ("--filter", !self.filters.is_empty()),
             ("--case-file", !self.case_files.is_empty()),
             ("--failed", self.failed.is_some()),
+            ("--path", self.path.is_some()),
             ("--level", self.level.is_some()),
         ];
         let given = options.into_iter().find(|(_, is_given)| *is_given);

@@ -9,6 +9,7 @@ use lookback_cases::case::rates::sends_load;
 use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::expectations::Criteria;
 use lookback_cases::expectations::standing::Rules;
+use lookback_cases::finding::RecoveryPath;
 use lookback_cases::resume::{ResumeStore, TargetIdentity};
 use lookback_cases::run::{Options, Shared, UnsupportedCapabilities};
 use lookback_client::Need;
@@ -43,6 +44,14 @@ impl CheckArgs {
     pub(super) fn answers_promises(&self, selection: &Selection) -> bool {
         let is_gate = self.has_expectations() || self.against.name().is_some();
         selection.is_of_promises && !is_gate && self.level.is_none()
+    }
+
+    /// The path whose rules the report lists in place of cases.
+    pub(super) fn path_of_rules(&self, selection: &Selection) -> Option<RecoveryPath> {
+        let is_gate = self.has_expectations() || self.against.name().is_some();
+        let is_about_cases = is_gate || self.level.is_some() || selection.is_by_name();
+        self.path
+            .filter(|_| !is_about_cases && self.profile == Profile::Gate)
     }
 
     pub(super) fn job_count(&self, has_movable_clock: bool) -> usize {
@@ -240,7 +249,7 @@ impl CheckArgs {
                 .map(|it| it.versions.clone())
                 .unwrap_or_default();
         }
-        let profile = match selection.is_by_name() {
+        let profile = match selection.is_by_name() || self.path.is_some() {
             true => "selection",
             false => self.profile_name(),
         };

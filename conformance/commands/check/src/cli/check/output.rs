@@ -20,7 +20,8 @@ use crate::report::file::ReportFile;
 use crate::report::levels::Level;
 use crate::report::terminal::Layout;
 use crate::report::{
-    Outcome, Report, RunInfo, actions, changes, json, junit, levels, page, promises, terminal,
+    Outcome, Report, RunInfo, actions, changes, json, junit, levels, page, promises, rules,
+    terminal,
 };
 
 /// The reports that the user has asked for.
@@ -101,6 +102,9 @@ impl<'a> RequestedReports<'a> {
         if self.selection.is_of_promises {
             report.promises = promises::whole_rows(corpus, &report, &[]);
         }
+        if let Some(path) = self.args.path_of_rules(self.selection) {
+            report.rules = rules::rows(corpus, &report, path);
+        }
         super::rerun::add_case_file_options(&info.repeat, self.case_files, &mut report);
         report
     }
@@ -150,6 +154,10 @@ impl<'a> RequestedReports<'a> {
             columns: columns(),
             groups: is_in_github_actions(),
         };
+        if let Some(path) = args.path_of_rules(self.selection) {
+            let next = super::rerun::stricter_command(args);
+            return print_verbatim(&rules::text(&located, path, outcome, &next, layout));
+        }
         let is_gate = args.has_expectations() && !args.gate_on_level;
         let text = terminal::of_run(&located, layout, outcome, is_gate, names_cases, corpus);
         print_verbatim(&text);

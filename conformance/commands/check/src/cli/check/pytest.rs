@@ -49,8 +49,12 @@ pub fn hint(args: &CheckArgs, report: &Report) -> Option<String> {
         1 => String::new(),
         _ => format!(" --case {}", first.id),
     };
+    let details = match args.verbose {
+        true => "",
+        false => ", or --verbose for the requests and the sources",
+    };
     Some(format!(
-        "hint: add{selector} --pytest tests/ for a short standalone test, or --verbose for the requests and the sources\n"
+        "hint: add{selector} --pytest tests/ for a short standalone test{details}\n"
     ))
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use lookback_cases::finding::Tier;
+use lookback_cases::finding::{RecoveryPath, Tier};
 use lookback_command::{program, quote, relative};
 use lookback_reference_server::ChoiceMode;
 use lookback_service::connection::REGION;
@@ -26,10 +26,18 @@ pub fn command(args: &CheckArgs) -> String {
     }
 }
 
-/// The command line of the profile that is next in strictness after the promises.
+/// The command line of what to do once a run has found nothing: after the promises the first path, and after a path the edge-case data.
 pub fn stricter_command(args: &CheckArgs) -> String {
+    let command = match args.profile {
+        Profile::Promises => format!(
+            "{} --path {}",
+            without_profile(args),
+            RecoveryPath::Backup.name()
+        ),
+        _ => with_profile(args, "smoke"),
+    };
     // On AWS it costs more, and nobody has accepted that yet.
-    with_profile(args, "smoke").replace(" --i-accept-costs", "")
+    command.replace(" --i-accept-costs", "")
 }
 
 fn path(path: &Path) -> String {
@@ -89,6 +97,10 @@ pub fn whole_command(args: &CheckArgs) -> String {
         (
             "level",
             Vec::from_iter(args.level.map(|it| it.name.to_owned())),
+        ),
+        (
+            "path",
+            Vec::from_iter(args.path.map(|it| it.name().to_owned())),
         ),
         ("case", args.cases.clone()),
         ("filter", args.filters.clone()),

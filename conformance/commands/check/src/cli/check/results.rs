@@ -76,7 +76,9 @@ impl CheckCommand<'_> {
             shared = shared.with_prefix(&options.prefix);
         }
         options.shared = Arc::new(shared.with_recorder(recorder.clone().or(spare_recorder)));
-        options.policy.skips_real_timers = self.selection.smoke.is_some();
+        let lists_rules = args.path_of_rules(self.selection).is_some();
+        options.policy.skips_real_timers = self.selection.smoke.is_some() || lists_rules;
+        options.policy.makes_every_check = lists_rules && args.record.is_none();
         options.policy.repeats_unexplained_loss = self.is_first_look();
 
         let reruns = self.rerun_policy(setup);
@@ -145,9 +147,10 @@ impl CheckCommand<'_> {
     fn rerun_policy(&self, setup: &TargetSetup) -> RerunPolicy {
         let args = self.args;
         let criteria = args.criteria(self.corpus, &self.expectation_file, Some(setup));
-        // In a first look, a case that has had a process to itself needs no explanation.
+        // In a first look and in a list of rules, a case that has had a process to itself needs no explanation.
         let runs_alone = setup.description.movable_clock && setup.started.is_some();
-        let needs_explanations = !(self.is_first_look() && runs_alone);
+        let is_overview = self.is_first_look() || args.path_of_rules(self.selection).is_some();
+        let needs_explanations = !(is_overview && runs_alone);
         RerunPolicy {
             expectations: needs_explanations.then(|| Arc::new(criteria)),
             doubts_clock: true,

@@ -11,7 +11,7 @@ use lookback_command::CommandError;
 
 use super::case_files::OwnCaseFile;
 use crate::check::promises::generated::Generated;
-use crate::check::{Promise, Selection, SmokeProfile, add_case_file, filter_matches};
+use crate::check::{PathCases, Promise, Selection, SmokeProfile, add_case_file, filter_matches};
 use crate::cli::args::CheckArgs;
 use crate::cli::profile::Profile;
 use crate::report::file::ReportFile;
@@ -39,6 +39,15 @@ impl CheckArgs {
         }
     }
 
+    /// A gate and the larger profiles get all cases about the path of `--path`, and a maintainer's loop only those of its rules.
+    fn path_cases(&self) -> Option<PathCases> {
+        let is_gate = self.has_expectations() || self.against.name().is_some();
+        self.path.map(|path| PathCases {
+            path,
+            has_generated_data: is_gate || self.profile != Profile::Gate,
+        })
+    }
+
     /// Generates only the cases that the options name, if they name any.
     fn load(&self, source: &Source, failed_ids: &[String]) -> Result<Corpus, CorpusError> {
         let ids = self.cases.iter().chain(failed_ids).chain(&self.explain);
@@ -49,13 +58,19 @@ impl CheckArgs {
         if names_none && self.profile == Profile::Promises && self.resume.is_none() {
             return Corpus::load_selected(source, &Promise::is_sampled);
         }
+        if let Some(cases) = self
+            .path_cases()
+            .filter(|_| names_none && self.resume.is_none())
+        {
+            return Corpus::load_selected(source, &|id| cases.may_include(id));
+        }
         // A resumed run also goes on with the cases in its file.
         if (names_none && !is_plain_smoke) || self.resume.is_some() {
             return Corpus::load(source);
         }
         if names_none {
             let smoke = SmokeProfile::read(source)?;
-            return Corpus::load_selected(source, &|id| smoke.cases.contains_key(id));
+            return Corpus::load_selected(source, &|id| smoke.includes(id));
         }
         let corpus = Corpus::load_selected(source, &|id| {
             ids.contains(id) || self.filters.iter().any(|it| filter_matches(it, id))
@@ -83,6 +98,7 @@ impl CheckArgs {
             // Without a soak, a level that builds on others cannot be reached anyway.
             has_lower_levels: !self.aws.aws && self.replay.is_none(),
             tier: self.tier(),
+            path: self.path_cases(),
             ..Selection::default()
         };
         for file in case_files {
@@ -109,9 +125,7 @@ impl CheckArgs {
             _ if !selection.ids.is_empty() => {}
             Profile::Promises => selection.is_of_promises = true,
             Profile::Smoke => selection.smoke = Some(SmokeProfile::read(corpus_source)?),
-            Profile::Gate => {
-                selection.gate = Some(SmokeProfile::read(corpus_source)?.for_gate(&corpus));
-            }
+            Profile::Gate => selection.gate = Some(SmokeProfile::read(corpus_source)?),
             Profile::Quick | Profile::Full => {}
         }
         if !selection.ids.is_empty() {

@@ -56,7 +56,7 @@ impl Sources<'_> {
             }
         }
         let entries = groups.into_iter().map(|((standing, why), ids)| {
-            let title = format!("the change has no verdict where the baseline has one: {why}");
+            let title = format!("the change is not judged where the baseline is: {why}");
             let mut entry = Entry::new(standing, title);
             let suspect = ids.first().cloned().map(Suspect::EarlyEnd);
             if let Some(suspect) = suspect.filter(|it| trial.has(it)) {

@@ -38,10 +38,7 @@ pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Markup {
         (rank(case), cause, &case.id)
     });
     let strengths: BTreeSet<_> = cases.iter().map(|case| case.strength).collect();
-    let verdicts: BTreeSet<_> = cases
-        .iter()
-        .map(|case| (case.verdict, verdict_label(case)))
-        .collect();
+    let verdicts = report.figures.cells(&report.figures);
     let capabilities = report.capabilities.iter().map(|it| it.name.as_str());
     html! {
         section.list aria-labelledby="cases" {
@@ -50,7 +47,7 @@ pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Markup {
                 label.words { "Search" input type="search" name="words" autocomplete="off" placeholder="title, id, difference"; }
                 label { "Verdict" select name="verdict" {
                     option value="" { "any" }
-                    @for (_, verdict) in verdicts { option { (verdict) } }
+                    @for (verdict, _) in verdicts { option { (verdict) } }
                     option value="missing" { "missing for its level" }
                 } }
                 (filter_select("Tier", "tier", &Tier::ALL.map(Tier::word)))
@@ -99,7 +96,7 @@ fn filter_select(label: &str, name: &str, values: &[&str]) -> Markup {
 fn verdict_label(case: &CaseReport) -> &'static str {
     match case.verdict {
         Verdict::Fail if case.is_weak() => "weak fail",
-        verdict => verdict.word(),
+        verdict => verdict.label(),
     }
 }
 

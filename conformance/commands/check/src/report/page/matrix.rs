@@ -7,9 +7,6 @@ use crate::report::{Figures, Report};
 fn abbreviated(verdict: &str) -> &str {
     match verdict {
         "weak fail" => "weak",
-        "unsupported" => "unsup.",
-        "indeterminate" => "indet.",
-        "unspecified" => "unspec.",
         "pending" => "pend.",
         _ => verdict,
     }

@@ -9,7 +9,7 @@
 
 use lookback_cases::case::Case;
 use lookback_cases::finding::{
-    Blamed, Finding, Insight, Kind, Place, RecoveryPath, StepId, StepKind, Tier,
+    Blamed, Finding, Insight, Kind, Place, RecoveryPath, StepId, StepKind, Tier, Wanted,
 };
 use lookback_cases::words;
 
@@ -119,12 +119,13 @@ fn is_of_index(finding: &Finding) -> bool {
     finding.step.kind == StepKind::Items { reads_index: true }
 }
 
-/// Wrong items come first, then a rejection, and then the items that it has cost.
+/// Wrong items come first, then a rejection or a backup that is not listed, and then the items that it has cost.
 fn rank(finding: &Finding) -> u8 {
     match finding.kind {
         _ if finding.shows_wrong_items() && !is_of_index(finding) => 0,
         Kind::NotReturned => 2,
         _ if is_of_index(finding) || finding.is_wrong_rejection() => 1,
+        _ if matches!(finding.wanted, Wanted::Element(_)) => 1,
         _ => 3,
     }
 }

@@ -115,6 +115,10 @@ fn is_breach_of(
     if breach::is_of_restore_limit(finding) {
         return promise.path.is_none();
     }
+    let path = match path {
+        RecoveryPath::Incremental => RecoveryPath::Export,
+        path => path,
+    };
     if promise.path != Some(path) || path != RecoveryPath::Backup {
         return promise.path == Some(path);
     }

@@ -32,11 +32,11 @@ pub(super) fn label(case: &CaseReport) -> &'static str {
         (Standing::Weak, _) => "WEAK FAIL",
         (Standing::Unexpected, Verdict::Pass) => "UNEXPECTED PASS",
         (Standing::Unexpected, Verdict::Fail) => "FAIL",
-        (Standing::Unexpected, Verdict::Unsupported) => "UNEXPECTEDLY UNSUPPORTED",
+        (Standing::Unexpected, Verdict::Unsupported) => "NO LONGER JUDGED",
         (Standing::Unexpected, Verdict::Unspecified) => "NO LONGER PASSES",
         (Standing::Expected, Verdict::Fail) if case.is_new() => "new case fails",
         (Standing::Expected, Verdict::Fail) => "expected fail",
-        (_, verdict) => verdict.word(),
+        (_, verdict) => verdict.label(),
     }
 }
 

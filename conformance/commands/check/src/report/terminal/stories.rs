@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use lookback_cases::finding::{Blamed, Finding, Kind, Tier};
 use lookback_cases::{knowledge, story};
 use lookback_command::counted;
+use lookback_reporting::lines::wrapped;
 use lookback_reporting::story::{Severity, Story, plain};
 
 use super::case::label;
@@ -135,6 +136,15 @@ pub(in crate::report) fn of_case(case: &CaseReport, case_count: usize) -> Story 
         story.title += &format!(" (and {})", counted(case_count - 1, "more case"));
     }
     story
+}
+
+/// The story of a failing case, without the lines that its details have too. Empty for any other case.
+pub(super) fn as_preface(case: &CaseReport, columns: Option<usize>) -> String {
+    let Some(finding) = leading_finding(case) else {
+        return String::new();
+    };
+    let story = of_failure(case, &finding);
+    wrapped(&format!("  {}", story.title), 6, columns) + &story.body(columns) + "\n"
 }
 
 /// The finding that the story of a case describes, which is normally its most important new one. Two rules replace that by a finding

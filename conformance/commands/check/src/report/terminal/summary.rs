@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use lookback_cases::expectations::Standing;
 use lookback_cases::pattern::difference::shortened;
 use lookback_cases::run::Verdict;
+use lookback_cases::verdict::NOT_JUDGED;
 use lookback_cases::verdict::reason::ReasonKind;
 use lookback_command::counted;
 use lookback_reporting::lines::Lines;
@@ -47,14 +48,7 @@ fn write_levels(lines: &mut Lines, report: &Report) {
         let name = if index == 0 { "levels" } else { "" };
         lines.line(name, &format!("{:<9} {}", level.name, level.distance()));
         let failed = level.failed_cases.iter().map(|id| ("fail", id));
-        let blocking = failed.chain(level.unattempted_cases.iter().map(|id| {
-            let run = report.cases.iter().find(|case| case.id == *id);
-            let word = run.map_or("not attempted", |case| match case.verdict {
-                Verdict::Fail => "not judged",
-                verdict => verdict.word(),
-            });
-            (word, id)
-        }));
+        let blocking = failed.chain(level.unattempted_cases.iter().map(|id| (NOT_JUDGED, id)));
         for (word, id) in blocking {
             lines.command("", &format!("  {word:<13} {id}"));
         }
@@ -74,7 +68,7 @@ fn write_figures(lines: &mut Lines, report: &Report) {
     };
     lines.line("divergence", &share(it.divergence, it.fail, "fail"));
     lines.line("by tier", &causes::failure_counts_by_tier(report));
-    lines.line("coverage", &share(it.coverage, it.attempted, "attempted"));
+    lines.line("coverage", &share(it.coverage, it.attempted, "judged"));
 }
 
 /// The result of the run. Without expectations, whatever is unexpected is simply a failure.
@@ -120,8 +114,8 @@ fn why_unsupported(report: &Report) -> String {
         REASON_CHARS_MAX,
     );
     match counts.values().sum::<usize>() {
-        all if all == *count => format!("{}: {reason}", counted(all, "unsupported case")),
-        all => format!("{all} unsupported cases; {count} of them: {reason}"),
+        all if all == *count => format!("{}: {reason}", counted(all, "case")),
+        all => format!("{all} cases; {count} of them: {reason}"),
     }
 }
 

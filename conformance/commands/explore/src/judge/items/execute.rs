@@ -213,8 +213,9 @@ impl Comparison<'_> {
         let step = current.step;
         let Responses { expected, found } = self.call(current).await;
         let count_before_call = self.result.differences.len();
-        // A read whose wait has been too short is not judged.
-        if !is_write(step) && self.stop_if_timed_out() == Next::Stop {
+        // Neither a read whose wait has been too short is judged, nor a table that a full account has no room for.
+        let is_refused_table = step.operation == "CreateTable" && !found.is_ok();
+        if (!is_write(step) || is_refused_table) && self.stop_if_timed_out() == Next::Stop {
             return Next::Stop;
         }
         let next = self.compare_call(current, self.services.exchange(step, &expected, &found));

@@ -76,6 +76,14 @@ impl ItemCause {
         }
         match outermost {
             "Item" | "Items" | "Responses" | "Count" => "returns wrong items".to_owned(),
+            // Lists of different lengths cannot be the same items in another order.
+            INDEX_ORDER
+                if [&self.expected, &self.found]
+                    .iter()
+                    .any(|it| [ABSENT, "[]"].contains(&it.as_str())) =>
+            {
+                "returns wrong items".to_owned()
+            }
             INDEX_ORDER => "returns items in a wrong order".to_owned(),
             _ => {
                 // Name the innermost member before `..`, which stands for the names of attributes.

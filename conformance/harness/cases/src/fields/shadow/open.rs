@@ -57,6 +57,7 @@ impl Shadow {
             }
             "DeleteTable" => {
                 self.note_period(&table).await;
+                self.memory.lengthened.remove(&table);
                 self.open_windows.remove(&table);
             }
             "UpdateContinuousBackups" => self.note_window(table, input).await,
@@ -75,7 +76,14 @@ impl Shadow {
         let current = self.ask("DescribeContinuousBackups", &request).await;
         let days = current.as_ref().and_then(|it| it.pointer(RECOVERY_PERIOD));
         let has_own_period = days.is_some_and(|it| *it != DEFAULT_PERIOD_DAYS);
+        let asked_days = asked.at("RecoveryPeriodInDays").as_i64();
+        if let Some(days) = days.and_then(Value::as_i64)
+            && asked_days > Some(days)
+        {
+            self.memory.lengthened.insert(table.clone());
+        }
         if *asked.at("PointInTimeRecoveryEnabled") != true {
+            self.memory.lengthened.remove(&table);
             self.open_windows.remove(&table);
         } else if has_own_period && !asked.has("RecoveryPeriodInDays") {
             self.open_windows.insert(table);

@@ -242,6 +242,12 @@ impl Session<'_> {
             error => error.map(str::to_owned),
         };
         let message = error.as_ref().and(answer.message()).map(str::to_owned);
+        let created_s = answer.at("/TableDescription/CreationDateTime");
+        if let ("CreateTable", Some(created_s)) =
+            (&*request.operation, created_s.and_then(Value::as_f64))
+        {
+            self.note(Fact::TableCreatedAt(created_s));
+        }
         self.note(Fact::Responded {
             error,
             message,

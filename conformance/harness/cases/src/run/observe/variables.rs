@@ -9,7 +9,7 @@ use super::session::Session;
 use crate::bind::{BindError, mentions};
 use crate::case::{Expectation, Quantity};
 use crate::finding::{Finding, Got, Wanted};
-use crate::journal::Stop;
+use crate::journal::{Fact, Stop};
 use crate::judge::response;
 use crate::run::Answer;
 
@@ -100,7 +100,12 @@ impl Session<'_> {
     ) -> Result<(), Stop> {
         for (name, pointer) in pointers {
             match answer.at(pointer) {
-                Some(value) => self.bindings.set(name, value.clone()),
+                Some(value) => {
+                    if value.is_number() || value.is_string() {
+                        self.note(Fact::Bound(pointer.clone(), value.clone()));
+                    }
+                    self.bindings.set(name, value.clone());
+                }
                 None if lenient => self.bindings.set(name, Value::Null),
                 None => return Err(self.fail(vec![nothing_to_bind(name, pointer)])),
             }

@@ -234,8 +234,11 @@ async fn poll_until(
         unseen = None;
         session.check_supported(request, &answer)?;
         stop_after_early_expiry(session, request, &answer).await?;
-        let broken = Vec::from_iter(always.iter().flat_map(|it| response::findings(it, &answer)));
-        if !broken.is_empty() {
+        let mut broken =
+            Vec::from_iter(always.iter().flat_map(|it| response::findings(it, &answer)));
+        if let Some(first) = broken.first_mut() {
+            let rejection = differences.iter().find(|it| it.is_wrong_rejection());
+            first.plainer = rejection.cloned().map(Into::into);
             return Err(session.fail(broken));
         }
         if !poll.pause(session).await? {

@@ -30,6 +30,7 @@ pub async fn handle_step_failure(
     let index = session.at.index();
     repeat_read(session, step, &mut failure).await;
     crate::blame::name_path(program, index.unwrap_or(0), step, &mut failure);
+    crate::blame::follow_table(step, session.env.journal.current().failures(), &mut failure);
     // A case whose right response is unknown does not continue after a mismatch.
     if program.unspecified.is_some() {
         return Err(Stop::Fail(failure));

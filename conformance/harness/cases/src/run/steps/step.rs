@@ -162,7 +162,9 @@ async fn run_call_past_invariant_failure(
     let always = session.expectation(&step.always).await?.unwrap_or_default();
     let answer = session.calls.last_answer();
     // Return any failure that the invariant did not cause.
-    if answer.is_none_or(|it| session.findings(response::findings(&always, it)) != *failure) {
+    let mut of_invariant = failure.clone();
+    of_invariant.0.iter_mut().for_each(|it| it.plainer = None);
+    if answer.is_none_or(|it| session.findings(response::findings(&always, it)) != of_invariant) {
         return outcome;
     }
     session.record_mismatch(failure.clone());

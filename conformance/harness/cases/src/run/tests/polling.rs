@@ -146,7 +146,7 @@ async fn a_poll_passes_over_an_earlier_state_but_not_over_an_impossible_one() {
         ),
         (
             described(&json!({ "ExportStatus": "COMPLETED", "S3Bucket": "b" })),
-            Verdict::Pass,
+            Verdict::Fail,
         ),
         (error(400, "ExportNotFoundException"), Verdict::Pass),
         (

@@ -12,14 +12,14 @@ use crate::draw::keys::KeyPool;
 use crate::draw::large::{large_ascii, large_text};
 use crate::object::ImportFormat;
 use crate::operation::Operation::{self, Await, DeleteTable, SeeExpiry, Wait};
-use crate::operation::{Export, ExportScope, Name, RestoreSource, Setting};
+use crate::operation::{Export, ExportScope, IncrementalPeriod, Name, RestoreSource, Setting};
 use crate::random::Random;
 use crate::sample::KEYS;
-use crate::time::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S};
+use crate::time::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S, PERIOD_S_MIN};
 use crate::write::{ItemAction, LARGE};
 use crate::{Feature, Item, Known};
 
-pub(super) const SCENES: [fn(&mut Draw); 8] = [
+pub(super) const SCENES: [fn(&mut Draw); 10] = [
     Draw::every_kind_of_write_alone,
     Draw::more_than_a_page,
     Draw::more_than_a_thousand_items,
@@ -28,6 +28,8 @@ pub(super) const SCENES: [fn(&mut Draw); 8] = [
     Draw::many_backups,
     Draw::many_brief_lives,
     Draw::items_that_expire,
+    Draw::steady_rhythms,
+    Draw::chain_of_increments,
 ];
 
 /// Together they exceed a page of 1 MB, even if its last item may be beyond that.
@@ -48,6 +50,9 @@ const BACKUP_COUNT: usize = 104;
 /// One in so many of those backups follows a write.
 const CHANGED_BACKUP_INTERVAL: usize = 13;
 const BRIEF_LIFE_COUNT: usize = 22;
+/// The interval and the number of the writes of each rhythm. They outlast a day, and the longest month.
+const RHYTHMS: [(i64, usize); 2] = [(HOUR_S, 26), (DAY_S, 33)];
+const INCREMENT_COUNT: usize = 3;
 
 impl Draw {
     /// Creates a table that is billed on demand, so that much data is not throttled. It has a sort key, and perhaps a small index.
@@ -268,6 +273,63 @@ impl Draw {
         self.restore_backups(self.state().system_backups());
         self.follow_system_backups();
         self.restore_some_backups(3);
+    }
+
+    /// A scheduled job adds an item at a fixed interval. A store may name the parts of its history after the hour, the weekday or the day of
+    /// the month, which all come round again within the window.
+    fn steady_rhythms(&mut self) {
+        if !self.needs_recovery() {
+            return;
+        }
+        let table = self.create_plain_table();
+        self.fill_and_turn_recovery_on(table, ITEM_COUNT);
+        let count: usize = RHYTHMS.iter().map(|(_, count)| count).sum();
+        let mut items = self.numbered_items(&KEYS, count as u64, MANY_PER_PARTITION);
+        for (interval_s, count) in RHYTHMS {
+            let mut early = None;
+            for (beat, item) in items.drain(..count).enumerate() {
+                self.apply(Operation::single_write(table, ItemAction::Put(item)));
+                if beat == 1 {
+                    early = self.capture(table);
+                }
+                self.apply(Wait(interval_s));
+            }
+            if let Some(capture) = early {
+                self.recover_capture(capture);
+            }
+            self.capture_and_recover(table);
+        }
+    }
+
+    /// A consumer that follows a table by incremental exports has the table as it was only if they hold every change, in either view.
+    fn chain_of_increments(&mut self) {
+        if !self.has(Feature::Exports) || !self.has(Feature::IncrementalExports) {
+            return;
+        }
+        let table = self.create_plain_table();
+        self.create_with_schema(self.unused_name(), 0);
+        self.fill_and_turn_recovery_on(table, 2 * ITEM_COUNT);
+        let mut from = self.state().next_instant();
+        self.save_quiet_instant(BAND_S);
+        let kinds = self.rng.shuffled(WRITE_KINDS.to_vec());
+        for kinds in kinds.chunks(kinds.len().div_ceil(INCREMENT_COUNT)) {
+            for &kind in kinds {
+                self.write_kind(table, kind);
+            }
+            self.write_each_basic_change(table);
+            let to = self.state().next_instant();
+            self.save_quiet_instant(PERIOD_S_MIN);
+            self.rewrite_hot_item(table);
+            for has_old_images in [true, false] {
+                let scope = ExportScope::Period(IncrementalPeriod {
+                    from,
+                    to,
+                    has_old_images,
+                });
+                self.apply_all([Operation::Export(Export::plain(table, scope)), Await]);
+            }
+            from = to;
+        }
     }
 
     /// A deletion by the time to live is a write like any other. And an item that a capture holds comes back, even after its time.

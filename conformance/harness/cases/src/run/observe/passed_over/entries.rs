@@ -152,7 +152,8 @@ impl Listing {
         }
         let arn = self.arn.and_then(|it| entry.text(it));
         let of_arn = arn.filter(|it| it.contains(":table/")).map(table_name);
-        let tables = source_table(input).zip(source_table(entry).or(of_arn));
+        let listed = [entry.text("TableName"), source_table(entry), of_arn];
+        let is_other_table = |wanted| listed.into_iter().flatten().any(|it| it != wanted);
         let wanted_type = input.text("BackupType").unwrap_or("USER");
         let other_type = entry.text("BackupType").filter(|it| *it != wanted_type);
         let created_s = entry.at("BackupCreationDateTime").as_f64();
@@ -163,7 +164,7 @@ impl Listing {
             arn == start || (is_invented && arn < start)
         };
 
-        tables.is_some_and(|(wanted, listed)| wanted != listed)
+        source_table(input).is_some_and(is_other_table)
             || (other_type.is_some() && wanted_type != "ALL")
             || after_s("TimeRangeLowerBound").is_some_and(|it| it < -FRACTION_S_MAX)
             || after_s("TimeRangeUpperBound").is_some_and(|it| it > FRACTION_S_MAX)

@@ -1,0 +1,36 @@
+//! Finds the reads whose responses have fed the calls of a story. A request that is built from a wrong response may be wrong itself, which
+//! a reader can see only if the story has that response.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::bind::mentions;
+use crate::program::{Action, Program};
+
+/// The positions of the steps that have set a variable which the steps at the `shown` positions use, directly or through a `let`.
+pub(super) fn feeding_steps(program: &Program, shown: &BTreeSet<usize>) -> BTreeSet<usize> {
+    let mut feeding = BTreeSet::new();
+    let mut users = Vec::from_iter(shown.iter().copied());
+    while let Some(user) = users.pop() {
+        let Some(step) = program.steps.get(user) else {
+            continue;
+        };
+        let templates = step.templates();
+        let texts = Vec::from_iter(templates.texts.iter().map(|it| Value::from(it.as_str())));
+        let uses = |name: &&String| {
+            let mut values = templates.values.iter().copied().chain(&texts);
+            values.any(|it| mentions(it, name))
+        };
+        // A variable may be set several times, and then the last time counts.
+        let mut found = BTreeSet::new();
+        for (position, earlier) in program.steps.iter().enumerate().take(user).rev() {
+            let names = earlier.defined_variables().filter(uses);
+            let new_count = names.filter(|name| found.insert(*name)).count();
+            if new_count > 0 && feeding.insert(position) && matches!(earlier, Action::Let(_)) {
+                users.push(position);
+            }
+        }
+    }
+    feeding
+}
