@@ -74,7 +74,11 @@ pub fn assert_path_stays_blamed(mutant: &Mutant, cases: &[Case], runs: &[CaseRes
     let mut results = runs.iter();
     // A mutant of items changes the copies too, in a way that depends on which writes have succeeded.
     let is_of_a_path = !mutant.clause.starts_with("ITEM-");
-    let wrong = results.find(|it| is_of_a_path && !blamed_paths(it).is_empty());
+    // The closing check of the live tables is made only in a case that has not failed, so a defect of the live table hides what it finds.
+    let is_closing_check = |it: &&Finding| it.step.label == "items of the source";
+    let wrong = results.find(|it| {
+        is_of_a_path && !blamed_paths(it).is_empty() && !findings(it).iter().all(is_closing_check)
+    });
     if let (Layer::Model(behaviour), Some(alone)) = (&mutant.layer, wrong) {
         let case = cases.iter().find(|it| it.id == alone.id).unwrap();
         for (name, defect) in LIVE_TABLES {

@@ -69,10 +69,7 @@ const CELLS: [(&str, &str); 8] = [
         "system-backup-stays-listed",
         "after 36 days, it is still listed",
     ),
-    (
-        "restore-is-six-seconds-early",
-        "it is more than a second off",
-    ),
+    ("restore-is-six-seconds-early", "earlier writes are missing"),
     (
         "a-time-before-the-window-is-accepted",
         "it accepts a time of 100 days ago",

@@ -154,7 +154,8 @@ fn shifted(name: &'static str, field: &'static str, by_s: f64) -> Mutant {
         .does("The items are those of another time than the requested one.")
         .with_members(field);
     mutant.handles(move |model, call| {
-        let Some(requested_s) = call.body[field].as_f64() else {
+        let requested_s = call.body[field].as_f64();
+        let Some(requested_s) = requested_s.filter(|it| *it <= model.now_s()) else {
             return model.forward(&call);
         };
         let time_s = requested_s + by_s;

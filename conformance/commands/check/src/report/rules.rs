@@ -220,7 +220,9 @@ impl Defect<'_> {
             return self.clause == other.clause && own.step == theirs.step;
         }
         // What needs an option, such as an earlier time, says nothing about a case without it.
-        let depends_on_options = own.shows_wrong_items() || own.is_wrong_rejection();
+        let step = own.step.index.and_then(|it| self.case.steps.get(it));
+        let is_start = step.is_none_or(|it| RecoveryPath::started_by(self.case, it).is_some());
+        let depends_on_options = own.shows_wrong_items() || own.is_wrong_rejection() && is_start;
         !depends_on_options || options(self.case).is_subset(&options(other.case))
     }
 
