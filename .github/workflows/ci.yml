@@ -28,9 +28,9 @@ jobs:
         uses: actions/setup-python@v7
         with: { python-version: "3.11" }
       - uses: actions/setup-node@v7
-        with: { node-version: "20" }
+        with: { node-version: "26" }
       - uses: mamba-org/setup-micromamba@v3
-      - run: rustup toolchain install 1.95 --profile minimal --component clippy,rustfmt && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal --component clippy,rustfmt && rustup default 1.100
       # It keeps only the dependencies. A checkout has new file times, so the workspace's own crates are compiled in any case.
       - uses: Swatinem/rust-cache@v2
         with:
@@ -64,7 +64,7 @@ jobs:
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - uses: Swatinem/rust-cache@v2
         with: { cache-on-failure: true }
       - run: |
@@ -81,7 +81,7 @@ jobs:
         shell: bash
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - uses: Swatinem/rust-cache@v2
         with: { cache-on-failure: true }
       - run: cargo run --locked -- check --profile promises
@@ -93,7 +93,7 @@ jobs:
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - uses: Swatinem/rust-cache@v2
         with: { cache-on-failure: true }
       - run: |

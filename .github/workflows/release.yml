@@ -33,8 +33,8 @@ jobs:
       - uses: actions/setup-python@v7
         with: { python-version: "3.12" }
       - uses: actions/setup-node@v7
-        with: { node-version: "20" }
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95 && rustup target add ${{ matrix.target }}
+        with: { node-version: "26" }
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100 && rustup target add ${{ matrix.target }}
       - if: endsWith(matrix.target, 'musl')
         run: sudo apt-get update && sudo apt-get install -y musl-tools
       - run: |
@@ -84,7 +84,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v8
       - uses: actions/setup-node@v7
-        with: { node-version: "24" }
+        with: { node-version: "26" }
       # Each machine packs the main package, too; it is the same everywhere.
       - env:
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}

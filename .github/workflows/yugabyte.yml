@@ -17,7 +17,7 @@ jobs:
       TAG: ${{ inputs.tag }}
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.95 --profile minimal --target x86_64-unknown-linux-musl && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal --target x86_64-unknown-linux-musl && rustup default 1.100
       - uses: Swatinem/rust-cache@v2
         with: { cache-on-failure: true }
       # A static program, since it runs in the image, beside yb-admin and ysqlsh.

@@ -221,7 +221,7 @@ impl Control {
         let (_, table) = self.active_table(&input.table_name, not_found_code)?;
         let specification = input.time_to_live_specification;
         let attribute = specification.attribute_name.clone();
-        table.ttl_attribute = Some(attribute).filter(|_| specification.enabled);
+        table.ttl_attribute = specification.enabled.then_some(attribute);
         table.ttl_propagated = false;
         Ok(UpdateTimeToLiveOutput {
             time_to_live_specification: Some(specification),

@@ -96,7 +96,8 @@ fn random_call(rng: &SeededRng, number: u64) -> Call {
         Some(Operation::PutItem) => {
             let mut item = key;
             item.insert("v".to_owned(), WireValue::S(format!("e{number}")));
-            expires_in_s = Some(rng.between(-1, 6)).filter(|_| rng.chance(EXPIRING_PER_MILLE));
+            let drawn_s = rng.between(-1, 6);
+            expires_in_s = rng.chance(EXPIRING_PER_MILLE).then_some(drawn_s);
             PutItemInput {
                 table_name: TABLE.to_owned(),
                 item,

@@ -3,7 +3,7 @@
 //! Each chart shows a [`Curve`]: the durations of one operation at growing sizes, with one cell per service at each size.
 
 use lookback_page::document;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::report::{Curve, Report};
 use crate::{conclusion, table};
@@ -68,7 +68,7 @@ pub(crate) fn render(report: &Report) -> String {
 }
 
 /// When, where and by which build a report was measured. The sentence is Markdown, which has its command in backticks.
-pub(crate) fn conditions(report: &Report) -> Markup {
+pub(crate) fn conditions(report: &Report) -> Html {
     html! {
         p.quiet {
             @for (index, part) in table::measured(report).split('`').enumerate() {
@@ -120,7 +120,7 @@ impl Axes {
     }
 }
 
-fn chart(curve: &Curve, report: &Report) -> Markup {
+fn chart(curve: &Curve, report: &Report) -> Html {
     let Some(axes) = Axes::of(curve) else {
         return html! {};
     };
@@ -168,7 +168,7 @@ fn points(curve: &Curve, axes: &Axes, index: usize) -> String {
 
 /// The polyline of the service with this index. Its CSS class sets both colour and dash pattern, for colour-blind readers.
 /// `page.css` defines six such classes.
-fn line(index: usize, points: &str) -> Markup {
+fn line(index: usize, points: &str) -> Html {
     html! { polyline class=(format!("s{}", index % 6)) points=(points) {} }
 }
 

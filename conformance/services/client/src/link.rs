@@ -103,7 +103,7 @@ impl ChildLink {
 
 /// TLS that accepts any certificate, for a [`ChildLink`] only.
 pub(crate) fn tls_config() -> ClientConfig {
-    let builder = ClientConfig::builder();
+    let builder = crate::transport::tls_builder();
     let verifier = AnyCertificate(builder.crypto_provider().signature_verification_algorithms);
     builder
         .dangerous()

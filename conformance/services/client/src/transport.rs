@@ -21,7 +21,7 @@ use hyper_util::client::proxy::matcher::Intercept;
 use hyper_util::rt::TokioExecutor;
 use lookback_command::chain;
 use object_store::client::HttpRequestBody;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::{ClientConfig, ConfigBuilder, RootCertStore, WantsVerifier};
 use tokio::time::timeout;
 use tower_service::Service;
 
@@ -241,9 +241,25 @@ fn tcp() -> HttpConnector {
     tcp
 }
 
+/// The algorithms of TLS.
+#[expect(deprecated, reason = "the other provider takes minutes to compile")]
+pub fn tls_provider() -> std::sync::Arc<rustls::crypto::CryptoProvider> {
+    rustls::crypto::ring::default_provider().into()
+}
+
+#[expect(
+    clippy::expect_used,
+    reason = "ring has cipher suites for every version of TLS"
+)]
+pub(crate) fn tls_builder() -> ConfigBuilder<ClientConfig, WantsVerifier> {
+    ClientConfig::builder_with_provider(tls_provider())
+        .with_safe_default_protocol_versions()
+        .expect("the provider supports the default versions")
+}
+
 /// Adds TLS to the connections for `https:` URLs.
 fn tls<C>(connector: C, roots: RootCertStore) -> HttpsConnector<C> {
-    let config = ClientConfig::builder()
+    let config = tls_builder()
         .with_root_certificates(roots)
         .with_no_client_auth();
     with_tls(connector, config)

@@ -60,6 +60,10 @@ pub(crate) fn nanoseconds(time: Time) -> i64 {
 }
 
 /// Returns whether the sleep is over.
+#[allow(
+    deprecated,
+    reason = "the tests for ARM64 use Rust 1.94, which lacks `try_update`"
+)]
 fn skip(length_ns: i64) -> bool {
     let Some(file) = file() else { return false };
     let repeated_ns_min = match monotonic_offset_ns() {

@@ -2,7 +2,7 @@
 
 #![allow(unsafe_code)]
 
-use std::ffi::{c_int, c_long};
+use std::ffi::{c_int, c_long, c_void};
 use std::io;
 use std::os::fd::IntoRawFd as _;
 use std::os::unix::process::ExitStatusExt as _;
@@ -33,7 +33,7 @@ unsafe extern "C" {
     safe fn waitpid(pid: Pid, status: &mut c_int, options: c_int) -> Pid;
     #[link_name = "signal"]
     fn set_handler(signal: c_int, handler: usize) -> usize;
-    fn write(descriptor: c_int, bytes: *const u8, count: usize) -> isize;
+    fn write(descriptor: c_int, bytes: *const c_void, count: usize) -> isize;
     #[cfg(target_os = "linux")]
     fn prctl(option: c_int, ...) -> c_int;
 }
@@ -56,7 +56,7 @@ pub(crate) fn catch_signals() -> io::Result<io::PipeReader> {
     static PIPE: AtomicI32 = AtomicI32::new(-1);
     extern "C" fn note(_signal: c_int) {
         // SAFETY: the call reads one byte, and may be made in a handler.
-        unsafe { write(PIPE.load(Ordering::Relaxed), &0, 1) };
+        unsafe { write(PIPE.load(Ordering::Relaxed), c"".as_ptr().cast(), 1) };
     }
     let (reader, writer) = io::pipe()?;
     PIPE.store(writer.into_raw_fd(), Ordering::Relaxed);

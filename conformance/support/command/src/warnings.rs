@@ -82,9 +82,11 @@ pub(crate) fn junit_with_warnings(report: &str) -> Cow<'_, str> {
         testsuite name="warnings" tests="0" errors="0" failures="0" { system-err { (lines) } }
     };
     match report.rsplit_once("</testsuites>") {
-        Some((head, tail)) if !lines.is_empty() => {
-            format!("{head}    {}\n</testsuites>{tail}", sanitised(&suite.0)).into()
-        }
+        Some((head, tail)) if !lines.is_empty() => format!(
+            "{head}    {}\n</testsuites>{tail}",
+            sanitised(&suite.into_string())
+        )
+        .into(),
         _ => report.into(),
     }
 }
@@ -100,7 +102,7 @@ pub(crate) fn html_with_warnings(page: &str) -> Cow<'_, str> {
     };
     match page.split_once("<body>") {
         Some((head, body)) if !all.is_empty() => {
-            format!("{head}<body>{}{body}", sanitised(&banner.0)).into()
+            format!("{head}<body>{}{body}", sanitised(&banner.into_string())).into()
         }
         _ => page.into(),
     }

@@ -16,7 +16,7 @@ pub mod plain;
 mod summary;
 mod truncated;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::lines::{Lines, wrapped};
 use summary::{Keywords, summarised};
@@ -276,7 +276,7 @@ fn count_line(stories: &[Story], advice: &str) -> String {
 }
 
 /// The first stories, for the top of a page.
-pub fn section(stories: &[Story]) -> Markup {
+pub fn section(stories: &[Story]) -> Html {
     html! {
         @for story in stories.iter().take(FULL_STORIES_MAX).filter(|it| !it.is_repetition) {
             h2 { (story.title) }

@@ -251,7 +251,7 @@ async fn a_file_does_not_depend_on_how_many_writes_meet_a_busy_table() {
             left.store(request_count, Ordering::Relaxed);
         }
         let takes_one =
-            || left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(1));
+            || left.try_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(1));
         (operation.contains("Item") && takes_one().is_ok()).then_some("ResourceInUseException")
     }
     let folder = tempfile::tempdir().unwrap();

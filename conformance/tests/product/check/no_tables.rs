@@ -17,7 +17,7 @@ async fn on_endpoint(failures: usize, status: u16, words: String) -> CommandOutp
     let hook = |state: Arc<(AtomicUsize, u16)>, request: Incoming| async move {
         let (failures, status) = &*state;
         let fails =
-            || failures.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(1));
+            || failures.try_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(1));
         if request.operation() == Some("CreateTable") && fails().is_ok() {
             return Response::builder()
                 .status(*status)

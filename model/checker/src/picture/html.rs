@@ -1,6 +1,6 @@
 //! The HTML page of a violation: summary, timeline, facts, and the command that reproduces it.
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::Meta;
 use super::svg;
@@ -11,7 +11,7 @@ use crate::verdict::{Fact, Violation};
 const DETAILS_COLUMNS: usize = 400;
 
 /// A self-contained page with an inline style sheet.
-pub fn document(title: &str, style: &str, body: &Markup) -> Markup {
+pub fn document(title: &str, style: &str, body: &Html) -> Html {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -20,14 +20,14 @@ pub fn document(title: &str, style: &str, body: &Markup) -> Markup {
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
                 title { (title) }
-                style { (PreEscaped(style)) }
+                style { (Html::from_already_escaped(style.to_owned())) }
             }
             body { (body) }
         }
     }
 }
 
-pub(super) fn page(violation: &Violation, meta: &Meta) -> Markup {
+pub(super) fn page(violation: &Violation, meta: &Meta) -> Html {
     let witness = &violation.witness;
     let run_metadata = [
         ("Target", &meta.target),
@@ -74,6 +74,6 @@ pub(super) fn page(violation: &Violation, meta: &Meta) -> Markup {
     document(&title, include_str!("page.css"), &body)
 }
 
-fn describe_fact(fact: &Fact) -> Markup {
+fn describe_fact(fact: &Fact) -> Html {
     html! { li { (escape_hidden(&fact.words)) } }
 }

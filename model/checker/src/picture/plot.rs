@@ -1,6 +1,6 @@
 //! The SVG timeline renderer: panels, bars, gaps, the axis and the legend. It draws witnesses and whole runs.
 
-use maud::{Markup, PreEscaped, Render, html};
+use maud::{Html, Output, ToHtml, html};
 
 use super::scale::{Break, Scale};
 use super::scene::Span;
@@ -40,10 +40,10 @@ const LEGEND_BASELINE: f64 = 9.0;
 #[derive(Clone, Copy)]
 pub(super) struct Px(pub f64);
 
-impl Render for Px {
-    fn render_to(&self, out: &mut String) {
+impl ToHtml for Px {
+    fn append_html_to(&self, out: &mut Output) {
         let tenths = format!("{:.1}", self.0);
-        out.push_str(tenths.strip_suffix(".0").unwrap_or(&tenths));
+        out.push(tenths.strip_suffix(".0").unwrap_or(&tenths));
     }
 }
 
@@ -58,7 +58,7 @@ pub(super) struct Plot {
 
 impl Plot {
     /// The `svg` element around `content`. `id` prefixes the ids of the texts for screen readers.
-    pub fn image(&self, id: &str, title: &str, description: &str, content: &Markup) -> Markup {
+    pub fn image(&self, id: &str, title: &str, description: &str, content: &Html) -> Html {
         let width = Px(self.right + 2.0 * MARGIN);
         let height = Px(self.bottom + AXIS_HEIGHT + LEGEND_HEIGHT);
         html! {
@@ -67,7 +67,7 @@ impl Plot {
                 aria-labelledby={ (id) "-title " (id) "-desc" } {
                 title id={ (id) "-title" } { (escape_hidden(title)) }
                 desc id={ (id) "-desc" } { (description) }
-                style { (PreEscaped(include_str!("svg/picture.css"))) }
+                style { (Html::from_already_escaped_const(include_str!("svg/picture.css"))) }
                 defs {
                     pattern id={ (id) "-hatch" } width="7" height="7" patternUnits="userSpaceOnUse"
                         patternTransform="rotate(45)" {
@@ -87,12 +87,12 @@ impl Plot {
     }
 
     /// The background of a lane: the horizontal strip of one client, backup, restore or export.
-    pub fn panel(&self, top: f64, height: f64) -> Markup {
+    pub fn panel(&self, top: f64, height: f64) -> Html {
         html! { rect class="panel" x=(Px(MARGIN)) y=(Px(top)) width=(Px(self.right)) height=(Px(height)) rx="8" {} }
     }
 
     /// A lane's name, shortened to fit. Its tooltip has the whole name.
-    pub fn lane_label(&self, name: &str, baseline: f64) -> Markup {
+    pub fn lane_label(&self, name: &str, baseline: f64) -> Html {
         let name = escape_hidden(name);
         let columns = ((self.left - LABEL_X - LANE_GAP) / LABEL_CHARACTER_WIDTH) as usize;
         html! {
@@ -104,7 +104,7 @@ impl Plot {
     }
 
     /// A bar centred on `y`. An open end is drawn as an arrow.
-    pub fn bar(&self, span: Span, y: f64, class: &str) -> Markup {
+    pub fn bar(&self, span: Span, y: f64, class: &str) -> Html {
         let (from, to) = self.ends(span);
         let width = (to - from).max(BAR_WIDTH_MIN);
         let top = y - BAR_HEIGHT / 2.0;
@@ -126,17 +126,17 @@ impl Plot {
     }
 
     /// A vertical line through all lanes.
-    pub fn marker(&self, at_us: i64, class: &str) -> Markup {
+    pub fn marker(&self, at_us: i64, class: &str) -> Html {
         let x = Px(self.scale.at(at_us));
         html! { line class=(class) x1=(x) x2=(x) y1=(Px(self.top + GAPS_HEIGHT)) y2=(Px(self.bottom)) {} }
     }
 
     /// A zigzag strip across each idle period that is not drawn to scale.
-    pub fn gaps(&self) -> Markup {
+    pub fn gaps(&self) -> Html {
         html! { @for gap in self.scale.breaks() { (self.gap(*gap)) } }
     }
 
-    fn gap(&self, gap: Break) -> Markup {
+    fn gap(&self, gap: Break) -> Html {
         let (x, top) = (
             f64::midpoint(gap.from, gap.to),
             self.top + GAPS_HEIGHT - GAP_OVERHANG,
@@ -165,7 +165,7 @@ impl Plot {
         time_format: TimeFormat,
         ticks_us: &[i64],
         labels_us: impl IntoIterator<Item = i64>,
-    ) -> Markup {
+    ) -> Html {
         let y = self.bottom + AXIS_GAP;
         // The x coordinate, text line (0 or 1) and text of each label that fits.
         let mut labels: Vec<(f64, usize, String)> = Vec::new();
@@ -199,7 +199,7 @@ impl Plot {
 
     /// The legend, from pairs of a CSS class and its meaning. An entry for compressed gaps, which has no class, is added
     /// if there are any.
-    pub fn legend<'a>(&self, entries: impl Iterator<Item = (&'a str, &'a str)>) -> Markup {
+    pub fn legend<'a>(&self, entries: impl Iterator<Item = (&'a str, &'a str)>) -> Html {
         let gaps = (!self.scale.breaks().is_empty()).then_some(("", "time left out"));
         let y = self.bottom + AXIS_HEIGHT + LANE_GAP;
         let mut next_x = self.left;

@@ -7,7 +7,7 @@ mod frame;
 /// The horizontal strips of clients and of backups, restores and exports.
 mod lanes;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::plot::{GAPS_HEIGHT, LABEL_X, LANE_GAP, MARGIN, Plot, Px};
 use super::scale::{Scale, ScaleExtent};
@@ -76,7 +76,7 @@ struct Figure<'a> {
 }
 
 /// A standalone image with a headline.
-pub(super) fn image(violation: &Violation) -> Markup {
+pub(super) fn image(violation: &Violation) -> Html {
     let headline = textwrap::wrap(
         &escape_hidden(violation.witness.headline()),
         HEADLINE_COLUMNS,
@@ -88,11 +88,11 @@ pub(super) fn image(violation: &Violation) -> Markup {
 }
 
 /// An image without a headline, for a page that prints the summary.
-pub(super) fn inline(violation: &Violation) -> Markup {
+pub(super) fn inline(violation: &Violation) -> Html {
     draw(violation, &[])
 }
 
-fn draw(violation: &Violation, headline: &[String]) -> Markup {
+fn draw(violation: &Violation, headline: &[String]) -> Html {
     let scene = Scene::of(violation);
     let top = if headline.is_empty() {
         MARGIN
@@ -184,7 +184,7 @@ impl<'a> Figure<'a> {
         }
     }
 
-    fn render(&self) -> Markup {
+    fn render(&self) -> Html {
         html! {
             @for layout in &self.lanes { (self.panel(layout)) }
             (self.common_instants_panel())

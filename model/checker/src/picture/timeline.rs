@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::plot::{BAR_WIDTH_MIN, GAPS_HEIGHT, LABEL_X, LANE_GAP, MONOSPACE_WIDTH, Plot, Px};
 use super::scale::{Scale, ScaleExtent};
@@ -129,7 +129,7 @@ impl Timeline {
     }
 
     /// A self-contained `svg` element. `description` is for screen readers.
-    pub fn render(&self, description: &str) -> Markup {
+    pub fn render(&self, description: &str) -> Html {
         let bars = self.lanes.iter().flat_map(|(_, bars)| bars);
         let mut times_us: BTreeSet<i64> = bars
             .clone()
@@ -142,7 +142,7 @@ impl Timeline {
 
         let mut plot = self.empty_plot(&times_us);
         let histogram = self.append_histogram(&mut plot);
-        let lanes: Vec<Markup> = self
+        let lanes: Vec<Html> = self
             .lanes
             .iter()
             .map(|(name, bars)| append_lane(&mut plot, name, bars))
@@ -151,7 +151,7 @@ impl Timeline {
         ticks_us
             .dedup_by(|next, kept| plot.scale.at(*next) - plot.scale.at(*kept) < TICK_DISTANCE_MIN);
         let content = html! {
-            style { (PreEscaped(include_str!("timeline.css"))) }
+            style { (Html::from_already_escaped_const(include_str!("timeline.css"))) }
             (histogram)
             @for lane in lanes { (lane) }
             (plot.gaps())
@@ -194,7 +194,7 @@ impl Timeline {
         }
     }
 
-    fn append_histogram(&self, plot: &mut Plot) -> Markup {
+    fn append_histogram(&self, plot: &mut Plot) -> Html {
         let mut buckets: BTreeMap<u32, BTreeMap<Style, u32>> = BTreeMap::new();
         for (at_us, style) in &self.counted_calls {
             let bucket = (plot.scale.at(*at_us) / BUCKET_WIDTH) as u32;
@@ -237,7 +237,7 @@ impl Timeline {
     }
 }
 
-fn append_lane(plot: &mut Plot, name: &str, bars: &[Bar]) -> Markup {
+fn append_lane(plot: &mut Plot, name: &str, bars: &[Bar]) -> Html {
     let rows = pack_rows(bars);
     let (top, height) = (plot.bottom, rows.len() as f64 * ROW_HEIGHT);
     plot.bottom += height + LANE_GAP;
@@ -312,10 +312,10 @@ mod tests {
     #[test]
     fn empty_and_single_instant_timelines_render_without_nan() {
         let mut timeline = Timeline::default();
-        assert!(!timeline.render("").0.contains("NaN"));
+        assert!(!timeline.render("").into_string().contains("NaN"));
         timeline.count_call(5, Style::Success);
         timeline.count_call(5, Style::Rejected);
-        let svg = timeline.render("").0;
+        let svg = timeline.render("").into_string();
         assert!(svg.contains("up to 2 per column") && !svg.contains("NaN"));
     }
 }

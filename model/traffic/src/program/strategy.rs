@@ -39,8 +39,8 @@ impl Default for Programs {
 /// The shrinkable program for this seed and number. It is the same on every machine.
 pub fn program(programs: Programs, seed: u64, number: u64) -> ProgramValueTree {
     let mut bytes = [0; 32];
-    for (chunk, value) in bytes.chunks_exact_mut(8).zip([seed, number]) {
-        chunk.copy_from_slice(&value.to_le_bytes());
+    for (chunk, value) in bytes.as_chunks_mut().0.iter_mut().zip([seed, number]) {
+        *chunk = value.to_le_bytes();
     }
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &bytes);
     let config = Config {

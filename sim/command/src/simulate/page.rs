@@ -10,7 +10,7 @@ use lookback_command::counted;
 use lookback_reporting::story::{self, Story};
 use lookback_sim::{Report, recovery};
 use lookback_verdict::story::{capitalised, title_of};
-use maud::{PreEscaped, html};
+use maud::{Html, html};
 
 use super::promises::Table;
 
@@ -56,7 +56,7 @@ pub fn render(
         }
         @if !violations.is_empty() { h2 { "The calls that contradict each other" } }
         @for violation in violations {
-            figure tabindex="0" { (PreEscaped(picture::svg(violation))) }
+            figure tabindex="0" { (Html::from_already_escaped(picture::svg(violation))) }
         }
         h2 { "Reproduce it" }
         pre { code { (reproduce_command) } }

@@ -74,7 +74,7 @@ pub fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
         },
     )?;
     let (after, of) = (results.len() as u64, bugs.len() as u64);
-    let interrupted = Some(Interrupted { after, of }).filter(|_| after < of);
+    let interrupted = (after < of).then_some(Interrupted { after, of });
     print(&render_results(
         args,
         &results,

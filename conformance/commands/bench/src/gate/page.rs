@@ -1,7 +1,7 @@
 //! Renders a gate as a self-contained page: what got worse, and then each operation's ratio with its interval.
 
 use lookback_page::document;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::text::change;
 use super::{Comparison, Gate, GateReport, Verdict};
@@ -51,7 +51,7 @@ impl Verdict {
     }
 }
 
-fn drawing(comparison: &Comparison, axis: &Axis, ratio_max: f64) -> Markup {
+fn drawing(comparison: &Comparison, axis: &Axis, ratio_max: f64) -> Html {
     html! {
         svg width="100%" height=(ROW_HEIGHT) aria-hidden="true" {
             line.same x1=(axis.x(1.0)) x2=(axis.x(1.0)) y1="0" y2="100%" {}

@@ -1,4 +1,3 @@
-use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpListener;
 
 use super::*;

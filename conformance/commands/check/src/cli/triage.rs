@@ -45,7 +45,7 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
     let report = &file.report;
     // Without `--target`, a report is named after its kind of connection, which is no name for the file.
     let is_named = |case: &CaseReport| case.repeat.contains(" --target ");
-    let name = Some(report.target.name.as_str()).filter(|_| report.cases.iter().any(is_named));
+    let name = (report.cases.iter().any(is_named)).then_some(report.target.name.as_str());
     let read_expectations = || {
         let found = Expectations::read(&args.expectations);
         found.map(|it| it.unwrap_or_else(|| Expectations::empty(&args.expectations, name)))

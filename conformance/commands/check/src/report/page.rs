@@ -12,7 +12,7 @@ mod matrix;
 
 use lookback_gate::baseline::Comparison;
 use lookback_page::document;
-use maud::{PreEscaped, html};
+use maud::{Html, html};
 
 use super::changes::between;
 use super::paths::PathsRow;
@@ -67,7 +67,7 @@ pub fn render(
             }
         }
         p.sr-only role="status" {}
-        script { (PreEscaped(include_str!("page/page.js"))) }
+        script { (Html::from_already_escaped_const(include_str!("page/page.js"))) }
     };
     let name = super::table::title(&report.target.name, &report.target.versions);
     document(&format!("{name}: Lookback"), "", &body)

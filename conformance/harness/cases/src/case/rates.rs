@@ -160,7 +160,7 @@ pub fn tests_full_rates(program: &Program) -> bool {
 
 /// How long the patterns that a step spells out wait.
 pub(crate) fn waits_s(call: &Call) -> f64 {
-    let input = Some(&call.input).filter(|_| call.call == RATES);
+    let input = (call.call == RATES).then_some(&call.input);
     let patterns = input.and_then(|it| RatePattern::of_input(it)?.ok());
     patterns.iter().flatten().map(RatePattern::waits_s).sum()
 }

@@ -21,7 +21,7 @@ pub(crate) fn recorded_result(header: &Header, entry: &RecordedCase) -> Option<C
         return None;
     }
     let reason = format!("as lookback {} has recorded it", header.lookback);
-    let reason = Some(reason).filter(|_| entry.verdict != Verdict::Pass);
+    let reason = (entry.verdict != Verdict::Pass).then_some(reason);
     Some(CaseResult::new(&entry.case, entry.verdict, reason))
 }
 

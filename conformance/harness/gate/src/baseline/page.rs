@@ -1,13 +1,13 @@
 //! A comparison as HTML, for a page and for the job summary of GitHub Actions.
 
 use lookback_command::sanitised;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{Comparison, Entry};
 use crate::actions::SUMMARY_BYTES_MAX;
 
 impl Entry {
-    fn markup(&self) -> Markup {
+    fn markup(&self) -> Html {
         let mut calls = lookback_reporting::story::Story::default();
         calls.events.clone_from(&self.events);
         html! {
@@ -29,13 +29,13 @@ impl Entry {
         }
     }
 
-    fn card(&self) -> Markup {
+    fn card(&self) -> Html {
         html! { article { h3 { (self.standing.label()) ": " (self.heading()) } (self.markup()) } }
     }
 }
 
 impl Comparison {
-    fn rows(&self) -> Markup {
+    fn rows(&self) -> Html {
         html! {
             @if !self.changed_rows.is_empty() {
                 table.rows {
@@ -51,7 +51,7 @@ impl Comparison {
     }
 
     /// The verdict and the entries, as the first part of a page.
-    pub fn section(&self) -> Markup {
+    pub fn section(&self) -> Html {
         let class = if self.exit_status() == 0 {
             "good"
         } else {
@@ -94,9 +94,13 @@ impl Comparison {
         });
         let cards = self.in_full().into_iter().map(Entry::card);
         let extent = html! { p { "Compared: " (self.extent) } };
-        let rows = Some(self.rows()).filter(|it| !it.0.is_empty());
-        for block in rows.into_iter().chain(cards).chain(passing).chain([extent]) {
-            let block = sanitised(&block.0).replace('\n', "&#10;");
+        let blocks = [self.rows()]
+            .into_iter()
+            .chain(cards)
+            .chain(passing)
+            .chain([extent]);
+        for block in blocks.map(Html::into_string).filter(|it| !it.is_empty()) {
+            let block = sanitised(&block).replace('\n', "&#10;");
             if text.len() + block.len() > SUMMARY_BYTES_MAX {
                 return text + "The page of `--html` has the rest.\n\n";
             }

@@ -42,7 +42,7 @@ fn every_report_begins_with_what_got_worse() {
     let junit = junit::render("check", 0.0, comparison.tests("check"), (1, "")).unwrap();
     let others = [
         comparison.text(None),
-        comparison.section().0,
+        comparison.section().into_string(),
         comparison.summary("check"),
     ];
     for report in others.iter().chain([&junit]) {
@@ -71,7 +71,7 @@ fn the_balance_and_the_changed_rows_come_before_every_red() {
     };
     for report in [
         comparison.text(None),
-        comparison.section().0,
+        comparison.section().into_string(),
         comparison.summary("check"),
     ] {
         let parts = [

@@ -32,7 +32,7 @@ impl Proxies {
     /// The proxy for a URL. A proxy on another machine cannot reach this one's loopback addresses, and is not asked to.
     pub fn for_url(&self, url: &Uri) -> Option<Intercept> {
         let matcher = Matcher::builder().http(&self.http).https(&self.https);
-        let proxy = matcher.no(&self.exceptions).build().intercept(url)?;
+        let proxy = matcher.no(&self.exceptions).build_lossy().intercept(url)?;
         let is_http = matches!(proxy.uri().scheme_str(), Some("http" | "https"));
         (is_http && (is_loopback(proxy.uri()) || !is_loopback(url))).then_some(proxy)
     }

@@ -86,7 +86,10 @@ fn tls_acceptor() -> (TlsAcceptor, String) {
     let certificate = CertificateParams::new(vec!["127.0.0.1".to_owned()]).unwrap();
     let certificate = certificate.signed_by(&key, &authority).unwrap();
     let secret = PrivatePkcs8KeyDer::from(key.serialize_der()).into();
-    let config = ServerConfig::builder().with_no_client_auth();
+    let config = ServerConfig::builder_with_provider(lookback_client::transport::tls_provider())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth();
     let config = config
         .with_single_cert(vec![certificate.der().clone()], secret)
         .unwrap();

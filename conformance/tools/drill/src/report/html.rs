@@ -1,7 +1,7 @@
 //! The report of a restore drill as a self-contained page, without scripts.
 
 use lookback_page::document;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::text::{COMMANDS_HINT, setting_value};
 use super::{Report, SettingState, Status};
@@ -15,11 +15,11 @@ fn css_class(status: Status) -> &'static str {
     }
 }
 
-fn key_figure(name: &str, value: Option<String>) -> Markup {
+fn key_figure(name: &str, value: Option<String>) -> Html {
     html! { div { dt { (name) } dd { (value.as_deref().unwrap_or("–")) } } }
 }
 
-fn list_section(heading: &str, lines: &[String]) -> Markup {
+fn list_section(heading: &str, lines: &[String]) -> Html {
     html! { @if !lines.is_empty() { h2 { (heading) } ul { @for line in lines { li { (line) } } } } }
 }
 
@@ -73,7 +73,7 @@ impl Report {
         )
     }
 
-    fn settings_html(&self) -> Markup {
+    fn settings_html(&self) -> Html {
         html! {
             h2 { "Settings" }
             ul.rows {

@@ -8,7 +8,7 @@ use lookback_command::counted;
 use lookback_gate::baseline::Comparison;
 use lookback_page::document;
 use lookback_verdict::story::{Teller, title_of};
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::{Report, timeline};
 use crate::artefact::Notes;
@@ -113,7 +113,7 @@ fn headline(report: &Report) -> String {
         .unwrap_or_else(|| without_violation.to_owned())
 }
 
-fn note_list(heading: &str, notes: &BTreeMap<String, u32>) -> Markup {
+fn note_list(heading: &str, notes: &BTreeMap<String, u32>) -> Html {
     html! {
         @if !notes.is_empty() {
             h2 { (heading) }
@@ -123,18 +123,18 @@ fn note_list(heading: &str, notes: &BTreeMap<String, u32>) -> Markup {
 }
 
 /// One headline number with its name and caption. `is_bad` highlights the number as a failure.
-fn figure(name: &str, count: u64, caption: &str, is_bad: bool) -> Markup {
+fn figure(name: &str, count: u64, caption: &str, is_bad: bool) -> Html {
     html! { div { dt { (name) } dd class=[is_bad.then_some("bad")] { (count) } dd.about { (caption) } } }
 }
 
 /// One violation with its witness: the recorded facts that contradict each other. Its clauses are the ids of the violated
 /// clauses.
-fn violation_section(violation: &Violation, teller: &Teller<'_>) -> Markup {
+fn violation_section(violation: &Violation, teller: &Teller<'_>) -> Html {
     html! {
         section {
             h2 { "In detail: " (title_of(&teller.story(violation))) }
             @if !violation.witness.details().is_empty() { p { (violation.witness.details()) } }
-            figure.wide tabindex="0" role="region" aria-label="The facts that contradict each other" { (PreEscaped(picture::svg(violation))) }
+            figure.wide tabindex="0" role="region" aria-label="The facts that contradict each other" { (Html::from_already_escaped(picture::svg(violation))) }
             ol { @for fact in &violation.witness.facts { li { (fact.words) } } }
             p.quiet {
                 "The broken rule is " (violation.rule.title()) ": " (violation.rule.about()) "."
@@ -145,7 +145,7 @@ fn violation_section(violation: &Violation, teller: &Teller<'_>) -> Markup {
 }
 
 /// Lists missing capabilities, incomplete checks and the checker's inconclusive results.
-fn inconclusive_list(report: &Report) -> Markup {
+fn inconclusive_list(report: &Report) -> Html {
     let notes = &report.recorded.notes;
     let unsupported = notes.lacks.iter();
     let mut entries: Vec<String> = unsupported
@@ -171,7 +171,7 @@ fn inconclusive_list(report: &Report) -> Markup {
 }
 
 /// The table of call counts and latencies by operation.
-fn operations(report: &Report) -> Markup {
+fn operations(report: &Report) -> Html {
     let ms = |us: u64| format!("{:.1}", us as f64 / 1e3);
     html! {
         h2 { "Operations" }

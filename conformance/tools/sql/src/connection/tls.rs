@@ -21,9 +21,14 @@ use x509_cert::{Certificate, TbsCertificate};
 
 use super::settings::{Mode, Settings};
 
+#[expect(deprecated, reason = "the other provider takes minutes to compile")]
+fn provider() -> Arc<crypto::CryptoProvider> {
+    crypto::ring::default_provider().into()
+}
+
 /// Builds the TLS connector for these settings.
 pub fn connector(settings: &Settings) -> Result<MakeRustlsConnect, String> {
-    let provider = Arc::new(crypto::ring::default_provider());
+    let provider = provider();
     let mut versions = Vec::new();
     if settings.get("ssl_min_protocol_version") != Some("TLSv1.3") {
         versions.push(&version::TLS12);
@@ -114,13 +119,13 @@ impl Verifier {
 
 fn parse(certificate: &CertificateDer<'_>) -> Result<TbsCertificate, Error> {
     let parsed = Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding)?;
-    Ok(parsed.tbs_certificate)
+    Ok(parsed.tbs_certificate().clone())
 }
 
 /// Whether the certificate has no alternative names and its common name matches `host`. libpq accepts such a certificate.
 fn has_common_name(certificate: &TbsCertificate, host: &str) -> bool {
-    let mut extensions = certificate.extensions.iter().flatten();
-    let mut attributes = certificate.subject.0.iter().flat_map(|it| it.0.iter());
+    let mut extensions = certificate.extensions().into_iter().flatten();
+    let mut attributes = certificate.subject().iter();
     let wildcard = host
         .split_once('.')
         .map(|(_, domain)| format!("*.{domain}"));
@@ -145,10 +150,10 @@ impl ServerCertVerifier for Verifier {
             return Ok(ServerCertVerified::assertion());
         };
         let parsed = parse(certificate)?;
-        if parsed.issuer == parsed.subject && self.roots.iter().any(|it| it == certificate) {
+        if parsed.issuer() == parsed.subject() && self.roots.iter().any(|it| it == certificate) {
             // The certificate is self-signed and is itself a trusted root. Unlike OpenSSL, webpki rejects a CA certificate as
             // a server's certificate, so its validity period is checked here.
-            let [from, until] = [parsed.validity.not_before, parsed.validity.not_after]
+            let [from, until] = [parsed.validity().not_before, parsed.validity().not_after]
                 .map(|it| it.to_unix_duration().as_secs());
             if !(from..=until).contains(&now.as_secs()) {
                 return Err(Expired.into());
@@ -189,7 +194,7 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<HandshakeSignatureValid, Error> {
         // Uses the raw public key: webpki cannot read the version 1 certificates that `openssl x509 -req` writes.
         let key = parse(certificate)?
-            .subject_public_key_info
+            .subject_public_key_info()
             .to_der()
             .map_err(|_| CertificateError::BadEncoding)?;
         crypto::verify_tls13_signature_with_raw_key(
@@ -253,8 +258,7 @@ mod tests {
             let accepts = |mode: &str| {
                 let url = format!("sslmode={mode} sslrootcert='{}'", file.path().display());
                 let settings = Settings::resolve(&url, &|_| None).unwrap();
-                let verifier =
-                    Verifier::new(&settings, crypto::ring::default_provider().into()).unwrap();
+                let verifier = Verifier::new(&settings, provider()).unwrap();
                 verifier
                     .verify_server_cert(
                         certificate.der(),

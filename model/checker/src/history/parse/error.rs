@@ -169,9 +169,8 @@ pub enum Problem {
     },
     /// A time that is out of range.
     #[error(
-        "{member} is {us}: times are microseconds between -{} and {}",
-        super::order::TIME_US_MAX,
-        super::order::TIME_US_MAX
+        "{member} is {us}: times are microseconds between -{max} and {max}",
+        max = super::order::TIME_US_MAX
     )]
     Range {
         /// The name of the JSON member, such as `at_us`.

@@ -2,7 +2,7 @@
 //!
 //! CSS classes call such an instant a "cut".
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     DESCRIPTION_BASELINE, DESCRIPTION_X, Figure, LaneLayout, PLOT_LEFT, PLOT_RIGHT, Px, ROW_HEIGHT,
@@ -23,7 +23,7 @@ impl Figure<'_> {
         layout: &LaneLayout<'_>,
         row: &Row<'_>,
         y: f64,
-    ) -> Markup {
+    ) -> Html {
         let class = match row.instants_style {
             ReadInstantsStyle::Hidden => return html!(),
             ReadInstantsStyle::Impossible => {
@@ -36,7 +36,7 @@ impl Figure<'_> {
     }
 
     /// Draws one interval of possible read instants. Closed ends have caps.
-    fn draw_instant_range(&self, span: Span, y: f64, class: &str) -> Markup {
+    fn draw_instant_range(&self, span: Span, y: f64, class: &str) -> Html {
         let (from, to) = self.plot.ends(span);
         html! {
             rect class={ "cut " (class) } x=(Px(from)) y=(Px(y - BAR_HALF_HEIGHT)) width=(Px((to - from).max(BAR_WIDTH_MIN))) height="10" {}
@@ -48,7 +48,7 @@ impl Figure<'_> {
     }
 
     /// A crossed-out line: no instant explains the read.
-    fn empty_interval(&self, within: Option<Span>, y: f64) -> Markup {
+    fn empty_interval(&self, within: Option<Span>, y: f64) -> Html {
         let (from, to) = self.plot.ends(within.unwrap_or(Span::ALL));
         html! {
             line class="nothing" x1=(Px(from)) x2=(Px(to)) y1=(Px(y)) y2=(Px(y)) {}
@@ -57,7 +57,7 @@ impl Figure<'_> {
     }
 
     /// The label of the line from [`Self::empty_interval`], drawn last so that it stays on top.
-    pub(super) fn empty_interval_label(&self, within: Option<Span>, y: f64, label: &str) -> Markup {
+    pub(super) fn empty_interval_label(&self, within: Option<Span>, y: f64, label: &str) -> Html {
         let (from, to) = self.plot.ends(within.unwrap_or(Span::ALL));
         let middle = f64::midpoint(from, to)
             .clamp(PLOT_LEFT + LABEL_HALF_WIDTH, PLOT_RIGHT - LABEL_HALF_WIDTH);
@@ -76,7 +76,7 @@ impl Figure<'_> {
     }
 
     /// The background of the row that shows the instants common to all reads.
-    pub(super) fn common_instants_panel(&self) -> Markup {
+    pub(super) fn common_instants_panel(&self) -> Html {
         html! {
             @if self.scene.common_instants.is_some() {
                 (self.plot.panel(self.common_instants_top, ROW_HEIGHT))
@@ -85,7 +85,7 @@ impl Figure<'_> {
     }
 
     /// Draws the instants that all reads allow.
-    pub(super) fn draw_common_instants(&self) -> Markup {
+    pub(super) fn draw_common_instants(&self) -> Html {
         let y = self.common_instants_top + ROW_HEIGHT / 2.0;
         html! {
             @if let Some(common_instants) = &self.scene.common_instants {
@@ -96,7 +96,7 @@ impl Figure<'_> {
     }
 
     /// The labels of the row that shows the instants common to all reads.
-    pub(super) fn common_instants_labels(&self) -> Markup {
+    pub(super) fn common_instants_labels(&self) -> Html {
         let y = self.common_instants_top + ROW_HEIGHT / 2.0;
         html! {
             @if let Some(common_instants) = &self.scene.common_instants {

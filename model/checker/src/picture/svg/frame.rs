@@ -3,7 +3,7 @@
 //! CSS classes call the interval in which a backup may read its items the "band", and an instant at which an item may
 //! have been read a "cut".
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{Figure, LABEL_CHAR_WIDTH, LABEL_X, MARKERS_HEIGHT, NOTE_BASELINE, PLOT_RIGHT, Px};
 use crate::picture::scene::ReadInstantsStyle;
@@ -21,7 +21,7 @@ const LABEL_MARGINS: f64 = 24.0;
 
 impl Figure<'_> {
     /// The background and title of the strip that shows faults and clock jumps.
-    pub(super) fn markers_panel(&self) -> Markup {
+    pub(super) fn markers_panel(&self) -> Html {
         if self.scene.markers.is_empty() {
             return html!();
         }
@@ -37,7 +37,7 @@ impl Figure<'_> {
     }
 
     /// The symbol and label of each fault and clock jump.
-    pub(super) fn marker_labels(&self) -> Markup {
+    pub(super) fn marker_labels(&self) -> Html {
         let y = self.markers_top + MARKERS_HEIGHT / 2.0;
         // Each label is shortened so that it ends before the next marker.
         let label_ends = self
@@ -69,7 +69,7 @@ impl Figure<'_> {
     }
 
     /// A legend of the symbols that occur.
-    pub(super) fn legend(&self) -> Markup {
+    pub(super) fn legend(&self) -> Html {
         let scene = self.scene;
         let symbols = [
             (scene.has_role(Role::Write), "bar write", "write"),

@@ -1,7 +1,7 @@
 //! Draws the lanes of a witness's timeline. They show the calls, the intervals in which a backup may read, and the
 //! contradiction.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     DESCRIPTION_BASELINE, DESCRIPTION_X, Figure, LABEL_CHAR_WIDTH, LABEL_X, LaneLayout,
@@ -35,7 +35,7 @@ const BADGE_X: f64 = LABEL_X + 9.0;
 
 impl Figure<'_> {
     /// The background and name of a lane.
-    pub(super) fn panel(&self, layout: &LaneLayout<'_>) -> Markup {
+    pub(super) fn panel(&self, layout: &LaneLayout<'_>) -> Html {
         let lane = layout.lane;
         let baseline = layout.top
             + if lane.is_artefact {
@@ -50,7 +50,7 @@ impl Figure<'_> {
     }
 
     /// Shades the permitted read interval across all lanes, to show which calls lie outside it.
-    pub(super) fn shade_read_interval_across_lanes(&self, layout: &LaneLayout<'_>) -> Markup {
+    pub(super) fn shade_read_interval_across_lanes(&self, layout: &LaneLayout<'_>) -> Html {
         let artefact_count = self
             .lanes
             .iter()
@@ -77,7 +77,7 @@ impl Figure<'_> {
     }
 
     /// Shades the permitted read interval of a backup, restore or export in its own lane.
-    pub(super) fn shade_read_interval(&self, layout: &LaneLayout<'_>) -> Markup {
+    pub(super) fn shade_read_interval(&self, layout: &LaneLayout<'_>) -> Html {
         html! {
             @if let Some(permitted_interval) = layout.lane.permitted_interval {
                 @let (from, to) = self.plot.ends(permitted_interval);
@@ -88,7 +88,7 @@ impl Figure<'_> {
     }
 
     /// Draws the times that a backup, restore or export represents, the label of its read interval, and its calls.
-    pub(super) fn draw_nominal_times(&self, layout: &LaneLayout<'_>) -> Markup {
+    pub(super) fn draw_nominal_times(&self, layout: &LaneLayout<'_>) -> Html {
         let lane = layout.lane;
         let y = layout.top + NOMINAL_TIME_Y;
         let bottom = layout.bottom();
@@ -135,7 +135,7 @@ impl Figure<'_> {
     }
 
     /// Draws each row's call, and the instants at which its value may have been read.
-    pub(super) fn rows(&self, layout: &LaneLayout<'_>) -> Markup {
+    pub(super) fn rows(&self, layout: &LaneLayout<'_>) -> Html {
         let lane = layout.lane;
         html! {
             @for (index, row) in lane.rows.iter().enumerate() {
@@ -154,7 +154,7 @@ impl Figure<'_> {
     }
 
     /// Draws each row's number, description and item to the left of the plot.
-    pub(super) fn labels(&self, layout: &LaneLayout<'_>) -> Markup {
+    pub(super) fn labels(&self, layout: &LaneLayout<'_>) -> Html {
         let label_width = PLOT_LEFT - LABEL_X - 34.0;
         html! {
             @for (index, row) in layout.lane.rows.iter().enumerate() {
@@ -183,7 +183,7 @@ impl Figure<'_> {
     }
 
     /// Draws an arrow that shows by how much time an event misses its permitted interval, with its label.
-    pub(super) fn arrow(&self, arrow: &Arrow) -> Markup {
+    pub(super) fn arrow(&self, arrow: &Arrow) -> Html {
         let Some(layout) = self
             .lanes
             .iter()
@@ -225,7 +225,7 @@ fn class(row: &Row<'_>) -> &'static str {
 }
 
 /// The circled number of an event. The circle is filled if the event is highlighted as contradictory.
-fn badge(row: &Row<'_>, y: f64) -> Markup {
+fn badge(row: &Row<'_>, y: f64) -> Html {
     let class = if row.is_highlighted {
         "culprit"
     } else {

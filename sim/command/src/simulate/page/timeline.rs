@@ -6,10 +6,10 @@ use lookback_checker::history::Entry;
 use lookback_checker::picture::timeline::{Bar, Style, Timeline};
 use lookback_command::counted;
 use lookback_sim::{Report, time};
-use maud::Markup;
+use maud::Html;
 
 /// The timeline of a run, as SVG.
-pub fn render(report: &Report) -> Markup {
+pub fn render(report: &Report) -> Html {
     let mut timeline = Timeline::default();
     add_nodes(report, &mut timeline);
     for planned in &report.plan.faults {

@@ -11,7 +11,7 @@ mod shapes;
 use lookback_command::counted;
 use lookback_protocol::time::DAY_US;
 use lookback_sim::Report;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use crate::simulate::promises::{Standing, Table};
 use axis::Axis;
@@ -34,7 +34,7 @@ const LEGEND_SAMPLE_WIDTH: i64 = 34;
 const LANES_TOP: i64 = 212;
 
 /// Draws the run. `title` says which run it is.
-pub fn render(report: &Report, promises: &Table, title: &str) -> Markup {
+pub fn render(report: &Report, promises: &Table, title: &str) -> Html {
     let events = Events::read(&report.history);
     let axis = Axis::new(events.instants_us(), AXIS_LEFT, AXIS_RIGHT);
     let lanes = Lanes::new(&events, &axis, LANES_TOP);
@@ -48,7 +48,7 @@ pub fn render(report: &Report, promises: &Table, title: &str) -> Markup {
     );
     let parts = [
         html! { title { (title) ": " (headline) } },
-        html! { style { (PreEscaped(include_str!("weeks/weeks.css"))) } },
+        html! { style { (Html::from_already_escaped_const(include_str!("weeks/weeks.css"))) } },
         html! { rect.ground width=(WIDTH) height=(height) rx="8" {} },
         html! { text.headline x=(MARGIN) y=(HEADLINE_Y) { (title) ": " (headline) } },
         promise_lines(promises),
@@ -67,7 +67,7 @@ pub fn render(report: &Report, promises: &Table, title: &str) -> Markup {
     }
 }
 
-fn promise_lines(promises: &Table) -> Markup {
+fn promise_lines(promises: &Table) -> Html {
     html! {
         @for (row, line) in promises.rows.iter().zip(0..) {
             @let y = PROMISES_Y + line * LINE_HEIGHT;
@@ -88,7 +88,7 @@ fn promise_lines(promises: &Table) -> Markup {
     }
 }
 
-fn legend() -> Markup {
+fn legend() -> Html {
     let (left, right) = (LEGEND_X, LEGEND_X + LEGEND_SAMPLE_WIDTH);
     let middle = i64::midpoint(left, right);
     let y = |line: i64| PROMISES_Y + line * LINE_HEIGHT;

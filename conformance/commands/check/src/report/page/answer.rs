@@ -1,11 +1,11 @@
 //! Renders a response as indented JSON, and highlights the values that differ from the expected ones.
 
 use lookback_cases::json::child;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 /// Renders a response of the form `HTTP 200 {...}`. Truncated or invalid JSON is shown verbatim.
-pub fn marked(answer: &str, marked_pointers: &[&str]) -> Markup {
+pub fn marked(answer: &str, marked_pointers: &[&str]) -> Html {
     let (status, body) = match answer.find('{') {
         Some(begin) => answer.split_at(begin),
         None => (answer, ""),
@@ -20,7 +20,7 @@ pub fn marked(answer: &str, marked_pointers: &[&str]) -> Markup {
     }
 }
 
-fn render_value(value: &Value, pointer: &str, marked_pointers: &[&str], depth: usize) -> Markup {
+fn render_value(value: &Value, pointer: &str, marked_pointers: &[&str], depth: usize) -> Html {
     let indent = "  ".repeat(depth + 1);
     let closing_indent = "  ".repeat(depth);
     let content = html! {

@@ -9,7 +9,7 @@ use lookback_cases::finding::{Finding, Tier, Verdict};
 use lookback_cases::pattern::difference::shortened;
 use lookback_cases::words;
 use lookback_command::counted;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::answer;
 use crate::explain;
@@ -21,7 +21,7 @@ use crate::report::{CaseReport, Report, links};
 const SHORT_REASON_CHARS_MAX: usize = 160;
 
 /// The filters and the cases, unexpected ones first.
-pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Markup {
+pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Html {
     let numbered_causes = causes.iter().zip(1..);
     let cause_numbers: BTreeMap<&String, usize> = numbered_causes
         .clone()
@@ -83,7 +83,7 @@ fn rank(case: &CaseReport) -> u8 {
     }
 }
 
-fn filter_select(label: &str, name: &str, values: &[&str]) -> Markup {
+fn filter_select(label: &str, name: &str, values: &[&str]) -> Html {
     html! {
         label { (label) select name=(name) {
             option value="" { "any" }
@@ -105,7 +105,7 @@ fn case_entry(
     definition: Option<&Case>,
     cause: Option<&usize>,
     report: &Report,
-) -> Markup {
+) -> Html {
     let level = definition.and_then(Level::of);
     let level_verdict = level
         .zip(definition)
@@ -167,7 +167,7 @@ fn short_reason(case: &CaseReport) -> Option<String> {
     why.map(|why| shortened(&why, SHORT_REASON_CHARS_MAX))
 }
 
-fn differences(findings: &[&Finding]) -> Markup {
+fn differences(findings: &[&Finding]) -> Html {
     html! {
         @for step in findings.chunk_by(|a, b| (&a.step, a.blamed) == (&b.step, b.blamed)) {
             @if let Some(first) = step.first() {
@@ -197,7 +197,7 @@ fn differences(findings: &[&Finding]) -> Markup {
 }
 
 /// A text with a button that copies it.
-fn copyable(name: &str, label: &str, text: &str) -> Markup {
+fn copyable(name: &str, label: &str, text: &str) -> Html {
     html! {
         div.copyable {
             pre tabindex="0" aria-label=(name) { code { (text) } }

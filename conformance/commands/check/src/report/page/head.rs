@@ -3,7 +3,7 @@
 
 use lookback_cases::expectations::Standing;
 use lookback_command::counted;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::PageGate;
 use crate::report::causes::{Cause, failure_counts_by_tier};
@@ -25,7 +25,7 @@ pub fn header(
     before: Option<&Report>,
     changes: Option<&[CaseChange]>,
     gate: PageGate<'_>,
-) -> Markup {
+) -> Html {
     let (target, figures) = (&report.target, &report.figures);
     let is_unexpected = |it: &CaseReport| it.standing == Standing::Unexpected;
     let (label, style) = outcome.label(report);
@@ -83,7 +83,7 @@ pub fn header(
 }
 
 /// The stories of the failures. A comparison with a baseline tells its own.
-fn failures(report: &Report, paths: &PathsRow, gate: PageGate<'_>) -> Markup {
+fn failures(report: &Report, paths: &PathsRow, gate: PageGate<'_>) -> Html {
     let mut failing = Vec::from_iter(&report.cases);
     failing.retain(|it| it.needs_attention() && !matches!(gate, PageGate::Baseline(_)));
     let stories = stories::of(&failing, &paths.blocked_ids(report));
@@ -91,12 +91,12 @@ fn failures(report: &Report, paths: &PathsRow, gate: PageGate<'_>) -> Markup {
 }
 
 /// The verdict of a run against expectations. The stories of what got worse follow.
-pub fn against_expectations(outcome: &Outcome) -> Markup {
+pub fn against_expectations(outcome: &Outcome) -> Html {
     let style = if outcome.status == 0 { "good" } else { "bad" };
     html! { section.against { h1 class=(style) { (outcome.text) } } }
 }
 
-fn what_comes_back(report: &Report, paths: &PathsRow) -> Markup {
+fn what_comes_back(report: &Report, paths: &PathsRow) -> Html {
     let cells = paths.cells_to_show(report);
     html! {
         @if !cells.is_empty() {
@@ -110,7 +110,7 @@ fn what_comes_back(report: &Report, paths: &PathsRow) -> Markup {
     }
 }
 
-fn change_counts(changes: &[CaseChange], now: &Report) -> Markup {
+fn change_counts(changes: &[CaseChange], now: &Report) -> Html {
     let [regressions, new_passes] = changes::worse_and_gained(changes, now).map(|it| it.len());
     html! {
         @if regressions + new_passes == 0 { dd { "±0" } dd.about { "no case got worse or passes now" } }
@@ -125,7 +125,7 @@ fn change_counts(changes: &[CaseChange], now: &Report) -> Markup {
 }
 
 /// The progress towards each conformance level. `distance` describes it in words, such as `reached` or `2 fail`.
-pub fn levels(levels: &[LevelReport]) -> Markup {
+pub fn levels(levels: &[LevelReport]) -> Html {
     // A level stands or falls with those that it builds on, so its bar has their cases too.
     let bar_width = |count: fn(&LevelReport) -> usize, level: &LevelReport| {
         let builds_on =
@@ -162,7 +162,7 @@ pub fn levels(levels: &[LevelReport]) -> Markup {
 }
 
 /// The root causes of the failures, each with a button that filters the list for its cases.
-pub fn causes(causes: &[Cause]) -> Markup {
+pub fn causes(causes: &[Cause]) -> Html {
     let (first, rest) = causes.split_at(causes.len().min(LISTED_MAX));
     let items = |causes: &[Cause], start: usize| {
         html! { ol start=(start) { @for (cause, number) in causes.iter().zip(start..) {
@@ -184,7 +184,7 @@ pub fn causes(causes: &[Cause]) -> Markup {
 }
 
 /// The regressions and the new passes.
-pub fn baseline_changes(changes: &[CaseChange], now: &Report) -> Markup {
+pub fn baseline_changes(changes: &[CaseChange], now: &Report) -> Html {
     let [regressions, new_passes] = changes::worse_and_gained(changes, now);
     let items = |changes: &[&CaseChange]| {
         html! { ul { @for change in changes { li { a href={ "#" (change.id) } { (change.title) } } } } }

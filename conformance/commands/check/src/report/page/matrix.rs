@@ -1,6 +1,6 @@
 //! The table of case counts by capability (feature area) and verdict. Each number is a button that filters the cases.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::report::{Figures, Report};
 
@@ -13,7 +13,7 @@ fn abbreviated(verdict: &str) -> &str {
 }
 
 /// The matrix, without the verdicts that no case has.
-pub fn render(report: &Report) -> Markup {
+pub fn render(report: &Report) -> Html {
     let totals = &report.figures;
     let row = |name: &str, filter: &str, figures: &Figures| {
         html! {

@@ -6,7 +6,7 @@ use lookback_cases::program::GENERATED;
 use lookback_command::{counted, sanitised};
 use lookback_reporting::junit::{Status, Test};
 use lookback_reporting::lines::Lines;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{Answer, PROFILE, PromiseRow};
 use crate::report::table::title;
@@ -117,7 +117,7 @@ fn extent(report: &Report) -> String {
 }
 
 /// The table of a page.
-pub fn section(report: &Report) -> Markup {
+pub fn section(report: &Report) -> Html {
     let style = |row: &PromiseRow| match row.answer {
         Answer::Kept => "good",
         Answer::Broken => "bad",

@@ -52,7 +52,7 @@ async fn deliver_aside(
         session.attempt.ambiguous_write.get_or_insert(write);
     }
     let answer = answer?;
-    session.calls.fault = Some(fault).filter(|_| !answer.is_ok());
+    session.calls.fault = (!answer.is_ok()).then_some(fault);
     session.calls.last_exchange = Some((request.clone(), Some(answer.clone())));
     // Whatever a relation expects of a first response need not hold of this one, so for them the call has had none.
     if answer.is_ok() {

@@ -67,6 +67,7 @@ impl Digests {
                 .then(Default::default),
             crc64nvme: is_needed(ChecksumAlgorithm::CRC64NVME, &expected.checksum_crc64nvme)
                 .then(Default::default),
+            ..ChecksumHasher::default()
         };
         Ok(Self {
             md5: md5

@@ -246,7 +246,7 @@ impl Objects {
                 ..Default::default()
             });
         }
-        let deleted = Some(deleted).filter(|_| delete.quiet != Some(true));
+        let deleted = (delete.quiet != Some(true)).then_some(deleted);
         Ok(S3Response::new(DeleteObjectsOutput {
             deleted,
             errors: Some(errors),

@@ -102,6 +102,7 @@ impl S3 for Operations {
         owned.retain(|(_, stored)| is_owned_by(stored, signer));
         let bucket = |(name, stored): (String, crate::storage::store::Bucket)| Bucket {
             bucket_region: self.settings.with(&name, |it| it.region().to_owned()).ok(),
+            bucket_arn: None,
             name: Some(name),
             creation_date: Some(stored.created.into()),
         };
@@ -146,7 +147,10 @@ impl S3 for Operations {
             }
         }
         let location = Some(format!("/{name}"));
-        Ok(S3Response::new(CreateBucketOutput { location }))
+        Ok(S3Response::new(CreateBucketOutput {
+            location,
+            bucket_arn: None,
+        }))
     }
 
     async fn head_bucket(

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use lookback_checker::format_duration;
 use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::shapes;
 
@@ -106,7 +106,7 @@ impl Axis {
     }
 
     /// Draws the days and the busy stretches behind lanes that reach from `top` to `bottom`.
-    pub fn draw(&self, top: i64, bottom: i64) -> Markup {
+    pub fn draw(&self, top: i64, bottom: i64) -> Html {
         let stretches = self
             .knots
             .chunk_by(|from, to| to.at_us - from.at_us < WAIT_US_MIN)

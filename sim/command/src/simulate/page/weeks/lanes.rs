@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use lookback_checker::format_duration;
 use lookback_command::counted;
 use lookback_protocol::time::{DAY_US, MINUTE_US};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::axis::Axis;
 use super::events::{Backup, CopyKind, Events, Source, Table, TableCopy};
@@ -102,7 +102,7 @@ impl<'a> Lanes<'a> {
     }
 
     /// The background of the lanes.
-    pub fn panels(&self) -> Markup {
+    pub fn panels(&self) -> Html {
         let tables = self.lanes.values().map(|lane| (lane.top, lane.bottom));
         html! {
             @for (top, bottom) in tables.chain([(self.faults_top, self.bottom())]) {
@@ -111,7 +111,7 @@ impl<'a> Lanes<'a> {
         }
     }
 
-    pub fn draw(&self) -> Markup {
+    pub fn draw(&self) -> Html {
         html! {
             @for lane in self.lanes.values() {
                 (self.table_row(lane)) "\n"
@@ -123,7 +123,7 @@ impl<'a> Lanes<'a> {
         }
     }
 
-    fn table_row(&self, lane: &Lane<'_>) -> Markup {
+    fn table_row(&self, lane: &Lane<'_>) -> Html {
         let (table, y) = (lane.table, lane.table_y);
         let right = self.axis.x(table.deleted_us.unwrap_or(self.events.end_us));
         let writes = table.writes_us.iter().map(|at_us| self.axis.x(*at_us));
@@ -141,7 +141,7 @@ impl<'a> Lanes<'a> {
         }
     }
 
-    fn backup_rows(&self, lane: &Lane<'_>) -> Markup {
+    fn backup_rows(&self, lane: &Lane<'_>) -> Html {
         let mut rows: BTreeMap<i64, Vec<&Backup>> = BTreeMap::new();
         for (backup, y) in lane.table.backups.iter().zip(&lane.backups_y) {
             rows.entry(*y).or_default().push(backup);
@@ -164,7 +164,7 @@ impl<'a> Lanes<'a> {
         }
     }
 
-    fn user_backup(&self, table: &Table, backup: &Backup, y: i64) -> Markup {
+    fn user_backup(&self, table: &Table, backup: &Backup, y: i64) -> Html {
         let x = |offset_us| self.axis.x(backup.created_us + offset_us);
         let end_us = backup.deleted_us.unwrap_or(self.events.end_us);
         html! {
@@ -172,12 +172,12 @@ impl<'a> Lanes<'a> {
             (shapes::minute(x(-MINUTE_US), x(0), x(MINUTE_US), y))
             @if backup.deleted_us.is_some() { (shapes::cross(self.axis.x(end_us), y)) }
             @if let Some(deleted_us) = table.deleted_us {
-                (self.note("outlives its table", deleted_us, end_us, y))
+                (self.note("outlives its table", deleted_us, end_us, y).unwrap_or_default())
             }
         }
     }
 
-    fn system_backup(&self, table: &Table, backup: &Backup, expires_us: i64, y: i64) -> Markup {
+    fn system_backup(&self, table: &Table, backup: &Backup, expires_us: i64, y: i64) -> Html {
         let (left, right) = (self.axis.x(backup.created_us), self.axis.x(expires_us));
         let lifetime_us = expires_us - backup.created_us;
         let mut note = format!("expires after {}", days(lifetime_us));
@@ -186,13 +186,14 @@ impl<'a> Lanes<'a> {
         }
         // A short bar has no room for the note, but ends early enough to leave room behind it.
         let inside = self.note(&note, backup.created_us, expires_us, y);
+        let behind = self.note(&note, expires_us, self.events.end_us, y);
         html! {
             g { title { (note) } (shapes::bar("system", left, right, y)) }
-            @if inside.0.is_empty() { (self.note(&note, expires_us, self.events.end_us, y)) } @else { (inside) }
+            (inside.or(behind).unwrap_or_default())
         }
     }
 
-    fn copies(&self, lane: &Lane<'_>) -> Markup {
+    fn copies(&self, lane: &Lane<'_>) -> Html {
         let Some(y) = lane.copies_y else {
             return html! {};
         };
@@ -215,12 +216,12 @@ impl<'a> Lanes<'a> {
             @for copy in copies { (self.copy(lane, copy, y)) "\n" }
             @if let Some((age_us, time_us)) = longest_reach.max().filter(|it| it.0 >= DAY_US) {
                 @let note = format!("the table as it was {} before", days(age_us));
-                (self.note(&note, time_us, time_us + age_us, y))
+                (self.note(&note, time_us, time_us + age_us, y).unwrap_or_default())
             }
         }
     }
 
-    fn copy(&self, lane: &Lane<'_>, copy: &TableCopy, y: i64) -> Markup {
+    fn copy(&self, lane: &Lane<'_>, copy: &TableCopy, y: i64) -> Html {
         let x = self.axis.x(copy.requested_us);
         let from = match copy.source {
             Source::Backup(index) => (x, lane.backups_y.get(index).copied().unwrap_or(y)),
@@ -243,16 +244,16 @@ impl<'a> Lanes<'a> {
     }
 
     /// A note in the longest wait between two times, if it fits there.
-    fn note(&self, note: &str, from_us: i64, to_us: i64, y: i64) -> Markup {
+    fn note(&self, note: &str, from_us: i64, to_us: i64, y: i64) -> Option<Html> {
         match self.axis.longest_wait(from_us, to_us) {
-            Some((left, right)) if right - left >= note.len() as i64 * CHARACTER_WIDTH => {
-                shapes::text("remark middle", i64::midpoint(left, right), y, note)
-            }
-            _ => html! {},
+            Some((left, right)) if right - left >= note.len() as i64 * CHARACTER_WIDTH => Some(
+                shapes::text("remark middle", i64::midpoint(left, right), y, note),
+            ),
+            _ => None,
         }
     }
 
-    fn fault_rows(&self) -> Markup {
+    fn fault_rows(&self) -> Html {
         let faults = self.events.faults_us.iter();
         let rows = faults
             .map(|(kind, times_us)| ("fault", fault_name(kind), times_us))

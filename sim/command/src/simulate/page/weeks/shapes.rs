@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 const BAR_HEIGHT: i64 = 8;
 const BAR_WIDTH_MIN: i64 = 2;
@@ -11,17 +11,17 @@ const BASELINE: i64 = 4;
 /// The distance from the tip of an arrow to the middle of the mark that it points at.
 const MARK_CLEARANCE: i64 = 4;
 
-pub fn text(class: &str, x: i64, y: i64, text: &str) -> Markup {
+pub fn text(class: &str, x: i64, y: i64, text: &str) -> Html {
     html! { text class=(class) x=(x) y=(y + BASELINE) { (text) } }
 }
 
-pub fn bar(class: &str, left: i64, right: i64, y: i64) -> Markup {
+pub fn bar(class: &str, left: i64, right: i64, y: i64) -> Html {
     let width = (right - left).max(BAR_WIDTH_MIN);
     html! { rect class=(class) x=(left) y=(y - BAR_HEIGHT / 2) width=(width) height=(BAR_HEIGHT) rx="2" {} }
 }
 
 /// A short vertical line at each position.
-pub fn ticks(class: &str, positions: impl IntoIterator<Item = i64>, y: i64) -> Markup {
+pub fn ticks(class: &str, positions: impl IntoIterator<Item = i64>, y: i64) -> Html {
     let positions = BTreeSet::from_iter(positions);
     html! {
         @if !positions.is_empty() {
@@ -31,7 +31,7 @@ pub fn ticks(class: &str, positions: impl IntoIterator<Item = i64>, y: i64) -> M
 }
 
 /// The time of a backup at `x`, in the band from a minute before to a minute after it.
-pub fn minute(left: i64, x: i64, right: i64, y: i64) -> Markup {
+pub fn minute(left: i64, x: i64, right: i64, y: i64) -> Html {
     html! {
         rect.minute x=(left) y=(y - 6) width=((right - left).max(BAR_WIDTH_MIN)) height="12" rx="2" {}
         path.taken d={ "M" (x) " " (y - 5) "l5 5-5 5-5-5z" } {}
@@ -39,17 +39,17 @@ pub fn minute(left: i64, x: i64, right: i64, y: i64) -> Markup {
 }
 
 /// A deletion.
-pub fn cross(x: i64, y: i64) -> Markup {
+pub fn cross(x: i64, y: i64) -> Html {
     html! { path.deleted d={ "M" (x - 4) " " (y - 4) "l8 8m0-8l-8 8" } {} }
 }
 
 /// A restore that has failed.
-pub fn refusal(x: i64, y: i64) -> Markup {
+pub fn refusal(x: i64, y: i64) -> Html {
     html! { path.refused d={ "M" (x - 4) " " (y) "a4 4 0 1 0 8 0a4 4 0 1 0-8 0m1 3l6-6" } {} }
 }
 
 /// An arrow from a point to a mark, each as `(x, y)`. It arrives from above, unless both are in one row.
-pub fn arrow(class: &str, (from_x, from_y): (i64, i64), (x, y): (i64, i64)) -> Markup {
+pub fn arrow(class: &str, (from_x, from_y): (i64, i64), (x, y): (i64, i64)) -> Html {
     let (line, head) = if from_y == y {
         let tip = x - MARK_CLEARANCE;
         (format!("H{tip}"), format!("M{tip} {y}l-5-3v6z"))
