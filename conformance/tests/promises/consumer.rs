@@ -156,18 +156,21 @@ fn a_history_gets_past_the_calls_that_only_accompany_its_path() {
     }
 }
 
-/// The history of an ordinary table, which the row needs, has an index.
 #[test]
-fn a_service_without_indexes_is_not_judged_and_is_told_why() {
+fn a_service_without_indexes_is_judged_without_them() {
     let service =
         mutant("no-indexes", "").handles(|model, call| match call.has("GlobalSecondaryIndexes") {
             true => Reply::error("ValidationException", "no"),
             false => model.forward(&call),
         });
     let row = row(&service, MINUTE, Clock::Real);
-    let cell = cell(&row);
+    assert_eq!(cell(&row), "kept");
     assert!(
-        cell.starts_with("not judged: CreateTable rejects"),
-        "{cell}"
+        row.seen.iter().any(|it| it.contains("CreateTable")),
+        "{row:?}"
+    );
+    assert!(
+        row.left_out.iter().any(|it| it.contains("indexes")),
+        "{row:?}"
     );
 }

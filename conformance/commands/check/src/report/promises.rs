@@ -6,7 +6,7 @@
 //! | --- | --- |
 //! | has a [breach](breach) on strong evidence | broken |
 //! | that is not optional uses an operation that the service lacks, and no ordinary history has passed | not offered |
-//! | was stopped by another defect or a time-out, other than an optional one whose set-up was rejected | not judged, which gives status 3 |
+//! | was stopped by another defect or a time-out, other than an optional one or a long history whose set-up was rejected | not judged, which gives status 3 |
 //! | that is not optional needs what the test setup lacks, such as a movable clock | not judged, which gives status 3 if no other case has judged a part of it |
 //!
 //! Otherwise the promise is kept, and its row names the optional cases that were left out. Of several cases with the same answer, the
@@ -190,6 +190,8 @@ enum PromiseSign {
     Hurried(String),
     /// Only a movable clock or `--resume` would.
     TakesDays(String),
+    /// The service has rejected the set-up of its table.
+    LacksSetting,
     Kept,
 }
 
@@ -202,7 +204,7 @@ impl PromiseSign {
             Self::LeftOut(_) => 3,
             Self::Hurried(_) => 4,
             Self::TakesDays(_) => 5,
-            Self::Kept => 6,
+            Self::LacksSetting | Self::Kept => 6,
         }
     }
 
@@ -260,6 +262,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
             shown if sampled.is_optional && shown.has_not_run() => {
                 left_out.push(sampled.about.clone())
             }
+            PromiseSign::LacksSetting => left_out.push(sampled.about.clone()),
             // The path works, so this case lacks something else.
             PromiseSign::NotOffered(why) if has_kept_history => {
                 left_out.push(format!("{} ({why})", sampled.about))
@@ -306,7 +309,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
             (Answer::NotJudged, Some(why), None)
         }
         Some((_, PromiseSign::NotOffered(why))) => (Answer::NotOffered, Some(why), None),
-        Some((_, PromiseSign::Kept)) => {
+        Some((_, PromiseSign::Kept | PromiseSign::LacksSetting)) => {
             let choice = choices(report, promise, true).pop();
             (Answer::Kept, choice.map(str::to_owned), None)
         }
@@ -435,8 +438,11 @@ fn shown(corpus: &Corpus, report: &Report, promise: &Promise, sampled: &Sampled)
         {
             PromiseSign::Kept
         }
-        (Verdict::Fail, _) if sampled.is_optional && lacks_setting(&findings) => {
-            PromiseSign::LeftOut(String::new())
+        // Generated programs take the place of a long history, with the settings that the service has.
+        (Verdict::Fail, _)
+            if (sampled.is_optional || case.is_long_history()) && lacks_setting(&findings) =>
+        {
+            PromiseSign::LacksSetting
         }
         (Verdict::Fail, _) => PromiseSign::Stopped(other_defect(run, &findings)),
         (Verdict::Pending, _) => {

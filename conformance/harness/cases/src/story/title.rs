@@ -48,6 +48,9 @@ pub fn title(finding: &Finding) -> String {
 
 /// The title of a finding that no `title_of_*` function recognises.
 fn general_title(finding: &Finding) -> String {
+    if finding.kind == Kind::NotCompared {
+        return format!("the items of {} are not judged", holder_of_items(finding));
+    }
     if finding.is_wrong_acceptance() {
         return format!("{} succeeds, but has to fail", finding.operation());
     }
