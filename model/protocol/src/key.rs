@@ -31,7 +31,7 @@ pub const RANGE_KEY_BYTES_MAX: usize = 1024;
 
 /// An encoded primary key: one byte string whose order is (hash, range) order. A clone shares the bytes,
 /// so a table and everything restored from it keep one copy.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key(Arc<[u8]>);
 
 impl Key {

@@ -1,6 +1,7 @@
 //! Attribute values and items (ITEM-001).
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use litemap::LiteMap;
 
@@ -30,10 +31,10 @@ pub enum AttributeValue {
     Ns(BTreeSet<Number>),
     /// A set of binaries: never empty.
     Bs(BTreeSet<Vec<u8>>),
-    /// A map.
-    M(Attributes),
+    /// A map. The versions of an item share each map and list that an update does not change.
+    M(Arc<Attributes>),
     /// A list.
-    L(Vec<AttributeValue>),
+    L(Arc<Vec<AttributeValue>>),
     Bool(bool),
     /// The null value.
     Null,
@@ -42,6 +43,16 @@ pub enum AttributeValue {
 impl AttributeValue {
     /// Every type's descriptor, in the order in which the service lists them.
     pub const DESCRIPTORS: [&str; 10] = ["S", "SS", "N", "NS", "B", "BS", "BOOL", "NULL", "L", "M"];
+
+    /// A map of these members.
+    pub fn map(members: Attributes) -> Self {
+        Self::M(Arc::new(members))
+    }
+
+    /// A list of these elements.
+    pub fn list(elements: Vec<Self>) -> Self {
+        Self::L(Arc::new(elements))
+    }
 
     /// The type's descriptor on the wire: `S`, `N`, `B`, `SS`, `NS`, `BS`, `M`, `L`, `BOOL` or `NULL`.
     pub fn descriptor(&self) -> &'static str {

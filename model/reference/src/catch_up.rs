@@ -6,12 +6,10 @@ use std::ops::Bound::{Excluded, Unbounded};
 use crate::caller::Caller;
 use crate::promises::{survival, system_backup};
 use crate::service::Service;
-use crate::storage::{Position, Storage};
-use crate::tenant::Tenant;
 
 impl Service {
     /// Applies everything that has become due in one account and region (a tenant): SYSTEM backups, table deletions,
-    /// TTL deletions, and the expiry of transaction tokens, imports, exports and SYSTEM backups.
+    /// and the expiry of transaction tokens, imports, exports and SYSTEM backups. TTL deletes what is due in any tenant.
     pub(crate) fn apply_due_changes(&mut self, caller: &Caller) {
         let now = self.commit_position();
         let now_us = now.instant_us;
@@ -50,7 +48,7 @@ impl Service {
         }
         // A finished restore only has to leave the set of running restores.
         while pop_due(&mut tenant.restores, now_us).is_some() {}
-        delete_expired_items(tenant, storage, &mut self.sequence, now_us);
+        storage.delete_expired_items(&mut self.sequence, now_us);
         system_backup::remove_expired(tenant, storage, now_us);
     }
 
@@ -64,26 +62,6 @@ impl Service {
         self.last_caught_up = next.map(|(caller, _)| caller.clone());
         if let Some(caller) = self.last_caught_up.clone() {
             self.apply_due_changes(&caller);
-        }
-    }
-}
-
-/// Commits each TTL deletion at the instant at which it was due. TTL stops once a table is being deleted. `sequence` is
-/// the number of the next commit.
-fn delete_expired_items(tenant: &Tenant, storage: &mut Storage, sequence: &mut u64, now_us: i64) {
-    let tables = tenant
-        .ttl_tables
-        .iter()
-        .filter_map(|name| tenant.tables.get(name));
-    for table in tables.filter(|table| table.deletion.is_none()) {
-        let store = storage.store_mut(table.store);
-        while let Some((instant_us, key)) = store.next_expired(now_us) {
-            let position = Position {
-                instant_us,
-                sequence: *sequence,
-            };
-            *sequence += 1;
-            store.commit(position, &key, None);
         }
     }
 }

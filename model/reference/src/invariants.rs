@@ -8,7 +8,7 @@ use crate::backup::BackupKind;
 use crate::listing::Listing;
 use crate::promises::system_backup;
 use crate::service::Service;
-use crate::storage::{Pin, StoreId, StoreReferences};
+use crate::storage::{Pin, Storage, StoreId, StoreReferences};
 use crate::tenant::Tenant;
 
 /// An inconsistency in the model's own state. It always indicates a bug in the model.
@@ -41,18 +41,18 @@ impl Service {
     pub fn check_invariants(&self) -> Result<(), InvariantViolation> {
         let mut references = BTreeMap::new();
         for tenant in self.tenants.values() {
-            check_tables(tenant)?;
             check_backups(tenant)?;
             collect_references(tenant, &mut references);
         }
         let now_us = self.commit_position().instant_us;
         self.aws_backup
             .collect_references(now_us, &mut references)?;
-        self.storage.check_invariants(references)
+        self.storage.check_invariants(references)?;
+        (self.tenants.values()).try_for_each(|tenant| check_tables(tenant, &self.storage))
     }
 }
 
-fn check_tables(tenant: &Tenant) -> Result<(), InvariantViolation> {
+fn check_tables(tenant: &Tenant, storage: &Storage) -> Result<(), InvariantViolation> {
     let tables = || tenant.tables.values();
     let mut queued: Vec<_> = tenant.deletions.iter().map(|(_, name)| name).collect();
     queued.sort_unstable();
@@ -62,12 +62,14 @@ fn check_tables(tenant: &Tenant) -> Result<(), InvariantViolation> {
         "the deletion queue {:?} differs from the DELETING tables",
         tenant.deletions
     );
-    let with_ttl = tables().filter(|table| table.ttl.attribute.is_some());
-    ensure!(
-        with_ttl.map(|table| &table.name).eq(&tenant.ttl_tables),
-        "TTL is processed for {:?}, which differs from the tables' settings",
-        tenant.ttl_tables
-    );
+    for table in tables() {
+        let should_expire = table.ttl.attribute.is_some() && table.deletion.is_none();
+        ensure!(
+            storage.store(table.store).has_ttl() == should_expire,
+            "TTL of {} differs from its setting",
+            table.name
+        );
+    }
     Ok(())
 }
 

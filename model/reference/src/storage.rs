@@ -10,17 +10,18 @@
 //! Garbage collection, restores and index backfills run in small steps so that no request waits for a whole table.
 //! Those steps are private to this module and never change a response.
 
+mod expiries;
 mod maintenance;
 mod restore;
 mod store;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::invariants::{InvariantViolation, ensure};
 
 pub(crate) use restore::Restore;
 pub(crate) use store::{
-    EntryKey, IndexStore, ItemTotals, Lag, Position, RefreshSchedule, Snapshot, Store,
+    EntryKey, IndexStore, ItemTotals, Lag, Position, RefreshSchedule, Segment, Snapshot, Store,
 };
 
 /// Identifies a store. Ids are never reused, even when a table name is.
@@ -48,6 +49,8 @@ pub(crate) struct StoreReferences {
 #[derive(Debug, Default)]
 pub(crate) struct Storage {
     stores: BTreeMap<StoreId, Store>,
+    /// When TTL next deletes an item of each store.
+    expiries: BTreeSet<(i64, StoreId)>,
     /// Unreferenced stores that are being freed.
     garbage: Vec<Store>,
     /// Restores that are still copying items.
@@ -120,7 +123,7 @@ impl Storage {
     /// Records that the store's table ceased to exist at `end`, a position in the order of commits. Pinned data stays
     /// readable.
     pub fn drop_table(&mut self, id: StoreId, end: Position) {
-        self.store_mut(id).mark_table_deleted(end);
+        self.change(id, |store| store.mark_table_deleted(end));
         self.free_if_unreferenced(id);
     }
 
@@ -157,7 +160,7 @@ impl Storage {
             );
             self.store(*id).check_invariants(*id, references)?;
         }
-        Ok(())
+        self.check_expiries()
     }
 }
 

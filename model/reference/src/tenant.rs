@@ -28,8 +28,6 @@ pub(crate) struct Tenant {
     pub transaction_tokens: TransactionTokens,
     /// When backups expire.
     pub backup_expiries: BTreeSet<(i64, BackupKey)>,
-    /// The tables that have TTL enabled.
-    pub ttl_tables: BTreeSet<String>,
     /// Tables that are being deleted, by completion time.
     pub deletions: BTreeSet<(i64, String)>,
     /// Tables that are being deleted, by the time at which their SYSTEM backup is due.

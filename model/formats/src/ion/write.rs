@@ -62,7 +62,7 @@ fn write_value(value: &AttributeValue, out: &mut Vec<u8>) {
         AttributeValue::Bool(false) => out.extend_from_slice(b"false"),
         AttributeValue::Null => out.extend_from_slice(b"null"),
         AttributeValue::M(attributes) => write_struct(attributes, out),
-        AttributeValue::L(values) => write_list(None, values, write_value, out),
+        AttributeValue::L(values) => write_list(None, values.iter(), write_value, out),
         AttributeValue::Ss(set) => write_list(
             Some(STRING_SET),
             set,

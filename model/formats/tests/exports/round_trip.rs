@@ -43,9 +43,9 @@ fn value() -> impl Strategy<Value = AttributeValue> {
     ];
     leaf.prop_recursive(4, 24, 4, |inner| {
         prop_oneof![
-            vec(inner.clone(), 0..4).prop_map(AttributeValue::L),
+            vec(inner.clone(), 0..4).prop_map(AttributeValue::list),
             btree_map(name(), inner, 0..4)
-                .prop_map(|map| AttributeValue::M(map.into_iter().collect())),
+                .prop_map(|map| AttributeValue::map(map.into_iter().collect())),
         ]
     })
 }

@@ -1,5 +1,7 @@
 //! Applies an update expression to an item (ITEM-015).
 
+use std::sync::Arc;
+
 use super::path::{Path, Step};
 use super::update::{Action, Change, Notation, SetOperand, SetValue, Update};
 use crate::error::ServiceError;
@@ -138,10 +140,9 @@ fn operand_value(operand: &SetOperand<'_>, item: &Item) -> Result<AttributeValue
         SetOperand::ListAppend(lists) => {
             let [first, second] = &**lists;
             match (operand_value(first, item)?, operand_value(second, item)?) {
-                (AttributeValue::L(mut list), AttributeValue::L(more)) => {
-                    list.extend(more);
-                    Ok(AttributeValue::L(list))
-                }
+                (AttributeValue::L(list), AttributeValue::L(more)) => Ok(AttributeValue::list(
+                    [list.as_slice(), more.as_slice()].concat(),
+                )),
                 _ => Err(OperandError::Type),
             }
         }
@@ -217,14 +218,16 @@ fn resolve_target<'i, 'p>(item: &'i mut Item, path: &'p Path<'_>) -> Option<Targ
     let mut parent = item.get_mut(path.root)?;
     for step in parent_steps {
         parent = match (step, parent) {
-            (Step::Name(name), AttributeValue::M(map)) => map.get_mut(*name)?,
-            (Step::Index(index), AttributeValue::L(list)) => list.get_mut(*index)?,
+            (Step::Name(name), AttributeValue::M(map)) => Arc::make_mut(map).get_mut(*name)?,
+            (Step::Index(index), AttributeValue::L(list)) => Arc::make_mut(list).get_mut(*index)?,
             _ => return None,
         };
     }
     match (last, parent) {
-        (Step::Name(name), AttributeValue::M(map)) => Some(Target::Map(map, name)),
-        (Step::Index(index), AttributeValue::L(list)) => Some(Target::List(list, *index)),
+        (Step::Name(name), AttributeValue::M(map)) => Some(Target::Map(Arc::make_mut(map), name)),
+        (Step::Index(index), AttributeValue::L(list)) => {
+            Some(Target::List(Arc::make_mut(list), *index))
+        }
         _ => None,
     }
 }

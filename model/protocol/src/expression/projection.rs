@@ -114,7 +114,7 @@ impl<'a> Tree<'a> {
                     .iter()
                     .filter_map(|(step, subtree)| project_member(step, subtree, map))
                     .collect();
-                (!projected.is_empty()).then_some(AttributeValue::M(projected))
+                (!projected.is_empty()).then(|| AttributeValue::map(projected))
             }
             AttributeValue::L(list) => {
                 let projected: Vec<_> = self
@@ -125,7 +125,7 @@ impl<'a> Tree<'a> {
                         Step::Name(_) => None,
                     })
                     .collect();
-                (!projected.is_empty()).then_some(AttributeValue::L(projected))
+                (!projected.is_empty()).then(|| AttributeValue::list(projected))
             }
             _ => None,
         }

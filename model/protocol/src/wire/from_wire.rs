@@ -79,12 +79,12 @@ fn convert_value(wire: WireValue, level: usize) -> Result<AttributeValue, Servic
         WireValue::Ss(list) => AttributeValue::Ss(string_set(list)?),
         WireValue::Ns(list) => AttributeValue::Ns(number_set(&list)?),
         WireValue::Bs(list) => AttributeValue::Bs(binary_set(list)?),
-        WireValue::M(values) => AttributeValue::M(convert_attributes(values, level + 1)?),
+        WireValue::M(values) => AttributeValue::map(convert_attributes(values, level + 1)?),
         WireValue::L(values) => {
             let values = values
                 .into_iter()
                 .map(|wire| convert_value(wire, level + 1));
-            AttributeValue::L(values.collect::<Result<_, _>>()?)
+            AttributeValue::list(values.collect::<Result<_, _>>()?)
         }
         WireValue::Bool(truth) => AttributeValue::Bool(truth),
         WireValue::Null(true) => AttributeValue::Null,

@@ -45,11 +45,11 @@ pub fn ns(members: &[&str]) -> AttributeValue {
 }
 
 pub fn list(values: &[AttributeValue]) -> AttributeValue {
-    AttributeValue::L(values.to_vec())
+    AttributeValue::list(values.to_vec())
 }
 
 pub fn map(entries: &[(&str, AttributeValue)]) -> AttributeValue {
-    AttributeValue::M(item(entries))
+    AttributeValue::map(item(entries))
 }
 
 /// The item that most tests use.

@@ -83,6 +83,7 @@ pub(crate) fn delete_table(
     tenant
         .pending_system_backups
         .insert((backup_due_us, name.to_owned()));
+    service.storage.disable_ttl(store);
     // The pin protects the items of the SYSTEM backup from garbage collection.
     service
         .storage

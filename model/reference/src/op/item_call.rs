@@ -107,8 +107,7 @@ impl TargetTable {
     /// Writes an item, or deletes it if `item` is `None`.
     pub fn commit(&self, service: &mut Service, key: &Key, item: Option<Arc<Item>>) {
         let position = service.allocate_commit_position();
-        let store = service.storage.store_mut(self.store);
-        if let Some(visible_us) = store.commit(position, key, item) {
+        if let Some(visible_us) = service.storage.commit(self.store, position, key, item) {
             service.schedule_status_change(visible_us);
         }
     }

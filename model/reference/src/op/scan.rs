@@ -15,8 +15,8 @@ use super::cursor::Cursor;
 use super::item_call::reject_unused_placeholders;
 use super::page::{CapacityOptions, Filtering, FilteringInput, Selection, TableOrIndex, read_page};
 use super::query::items_in_range;
-use crate::seeded_random::seeded_hash;
-use crate::service::{Call, Service};
+use crate::service::{Call, Service, internal_error};
+use crate::storage::{Segment, Store};
 use crate::table::Billing;
 use crate::tenant::table_name;
 
@@ -90,7 +90,7 @@ pub(crate) fn scan(
     let index_for_errors = definition.indexes().next();
     let cursor = Cursor::parse(input.exclusive_start_key, source, index_for_errors)?;
     if let (Some(segment), Some(cursor)) = (segment, &cursor) {
-        segment.validate_start_key(cursor, source.schema().hash)?;
+        validate_start_key(segment, cursor, source.schema().hash)?;
     }
     let limit = service.page_limit(input.limit, usize::MAX);
     let is_stale = source.index.is_none() && service.is_stale(input.consistent_read);
@@ -98,13 +98,12 @@ pub(crate) fn scan(
     if let Some(index) = source.index {
         store.catch_up_index(&index.name, call.now_us);
     }
-    let hash_attributes = source.schema().hash;
-    let is_in_segment =
-        |item: &&Arc<Item>| segment.is_none_or(|segment| segment.contains(item, hash_attributes));
-    let stale = is_stale.then(|| store.stale_copy(&KeyRange::all(), call.now_us));
-    let store = stale.as_ref().unwrap_or(store);
-    let items = items_in_range(store, source, KeyRange::all(), cursor.as_ref(), true)?
-        .filter(is_in_segment);
+    let mut stale = is_stale.then(|| store.stale_copy(&KeyRange::all(), call.now_us));
+    let store = stale.as_mut().unwrap_or(store);
+    let items = match segment.filter(|it| it.total > 1) {
+        Some(segment) => items_in_segment(store, source, segment, cursor.as_ref())?,
+        None => items_in_range(store, source, KeyRange::all(), cursor.as_ref(), true)?,
+    };
     let scans_whole_table = source.index.is_none() && segment.is_none() && cursor.is_none();
     let capacity = CapacityOptions {
         table: name,
@@ -125,38 +124,41 @@ pub(crate) fn scan(
     })
 }
 
-/// One segment of a parallel scan.
-#[derive(Clone, Copy)]
-struct Segment {
-    number: u64,
-    total: u64,
+type Items<'s> = Box<dyn Iterator<Item = &'s Arc<Item>> + 's>;
+
+fn items_in_segment<'s>(
+    store: &'s mut Store,
+    source: TableOrIndex<'_>,
+    segment: Segment,
+    cursor: Option<&Cursor>,
+) -> Result<Items<'s>, ServiceError> {
+    let Some(index) = source.index else {
+        let after = cursor.map(|it| (it.encoded_key(), it.item()));
+        return Ok(Box::new(store.segment(
+            segment,
+            source.schema().hash,
+            after,
+        )));
+    };
+    let entries = store.index_mut(&index.name).ok_or_else(internal_error)?;
+    let after = cursor.and_then(|it| Some((it.index_entry_key()?, it.item())));
+    Ok(Box::new(entries.segment(segment, after)))
 }
 
-impl Segment {
-    /// Whether an item belongs to this segment, which depends only on its partition key.
-    fn contains(self, item: &Item, hash_attributes: &[KeyAttribute]) -> bool {
-        let values = hash_attributes
-            .iter()
-            .filter_map(|attribute| item.get(&attribute.name));
-        let text: String = values.map(|value| format!("{value:?}")).collect();
-        seeded_hash(0, text.as_bytes()) % self.total == self.number
+/// The start key must belong to the segment (record 10.26).
+fn validate_start_key(
+    segment: Segment,
+    cursor: &Cursor,
+    hash_attributes: &[KeyAttribute],
+) -> Result<(), ServiceError> {
+    if segment.contains(cursor.item(), hash_attributes) {
+        return Ok(());
     }
-
-    /// The start key must belong to this segment (record 10.26).
-    fn validate_start_key(
-        self,
-        cursor: &Cursor,
-        hash_attributes: &[KeyAttribute],
-    ) -> Result<(), ServiceError> {
-        if self.contains(cursor.item(), hash_attributes) {
-            return Ok(());
-        }
-        Err(ServiceError::validation(format!(
-            "The provided starting key is invalid: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with \
-             correct Segment. TotalSegments: {} Segment: {}",
-            self.total, self.number
-        )))
-    }
+    Err(ServiceError::validation(format!(
+        "The provided starting key is invalid: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with \
+         correct Segment. TotalSegments: {} Segment: {}",
+        segment.total, segment.number
+    )))
 }
 
 /// Segment and TotalSegments must be given together, and Segment must be the smaller (ITEM-021).
@@ -165,10 +167,7 @@ fn parse_segment(number: Option<i32>, total: Option<i32>) -> Result<Option<Segme
         (None, None) => Ok(None),
         (Some(number), Some(total)) if number < total => {
             let (number, total) = (number.max(0).unsigned_abs(), total.max(1).unsigned_abs());
-            Ok(Some(Segment {
-                number: number.into(),
-                total: total.into(),
-            }))
+            Ok(Some(Segment { number, total }))
         }
         // DynamoDB's current message omits the two numbers (record 15.24).
         (Some(_), Some(_)) => Err(ServiceError::validation(

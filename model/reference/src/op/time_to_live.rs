@@ -54,16 +54,15 @@ pub(crate) fn update_time_to_live(
     table.ttl.attribute = specification
         .enabled
         .then(|| specification.attribute_name.clone());
-    let (store, name) = (table.store, table.name.clone());
-    let lag = service.choices.expiry_lag(serial);
-    let store = service.storage.store_mut(store);
-    let tenant = service.tenants.entry(call.caller.clone()).or_default();
-    if specification.enabled {
-        store.enable_ttl(specification.attribute_name.clone(), call.now_us, lag);
-        tenant.ttl_tables.insert(name);
+    let store = table.store;
+    if specification.enabled && table.deletion.is_none() {
+        let attribute = specification.attribute_name.clone();
+        let lag = service.choices.expiry_lag(serial);
+        service
+            .storage
+            .enable_ttl(store, attribute, call.now_us, lag);
     } else {
-        store.disable_ttl();
-        tenant.ttl_tables.remove(&name);
+        service.storage.disable_ttl(store);
     }
     Ok(UpdateTimeToLiveOutput {
         time_to_live_specification: Some(specification.clone()),

@@ -17,6 +17,7 @@ mod lag;
 mod recent;
 mod retention;
 mod search;
+mod segments;
 mod snapshot;
 mod statistics;
 
@@ -25,13 +26,14 @@ use std::collections::btree_map::Entry;
 use std::ops::{Bound, RangeBounds as _};
 use std::sync::Arc;
 
-use lookback_protocol::key::{Key, KeyRange};
+use lookback_protocol::key::{Key, KeyAttribute, KeyRange};
 use lookback_protocol::value::{Item, item_size_bytes};
 
 pub(crate) use chain::Position;
 pub(crate) use index::{EntryKey, IndexStore};
 pub(crate) use lag::Lag;
 use retention::Retention;
+pub(crate) use segments::Segment;
 pub(crate) use snapshot::Snapshot;
 pub(crate) use statistics::{ItemTotals, RefreshSchedule};
 
@@ -42,6 +44,7 @@ use gc::{Discarded, TableDeletion};
 use gc_queue::GcQueue;
 use recent::RecentWrites;
 use search::search_all;
+use segments::HashOrder;
 use statistics::Statistics;
 
 use crate::table::Window;
@@ -61,7 +64,8 @@ pub(crate) struct Store {
     gc_queue: GcQueue<Key>,
     recent: RecentWrites,
     indexes: Vec<IndexStore>,
-    /// Dropped indexes and TTL queues that are being freed.
+    hash_order: Option<HashOrder<Key>>,
+    /// Dropped indexes, orders and TTL queues that are being freed.
     discarded: Vec<Discarded>,
     created_us: i64,
     /// The current item count and size. `statistics` reports them with a delay.
@@ -106,6 +110,19 @@ impl Store {
     ) -> impl DoubleEndedIterator<Item = (&'s Key, &'s Arc<Item>)> + use<'s> {
         let items = self.live_items.range::<[u8], _>(range.bounds());
         items.filter_map(|(key, chain)| Some((key, chain.latest()?)))
+    }
+
+    /// The live items of a segment, after the one with this key and these key attributes.
+    pub fn segment<'s>(
+        &'s mut self,
+        segment: Segment,
+        hash_attributes: &[KeyAttribute],
+        after: Option<(&Key, &Item)>,
+    ) -> impl Iterator<Item = &'s Arc<Item>> + use<'s> {
+        let order = self
+            .hash_order
+            .get_or_insert_with(|| HashOrder::new(hash_attributes, latest(&self.live_items)));
+        order.segment(segment, after)
     }
 
     /// Reads one page of the items at a snapshot, in key order, covering about `keys_max` live keys after `after`. Also
@@ -175,7 +192,12 @@ impl Store {
 
     /// Writes an item, or deletes it if `item` is `None`. `at` is the position of this commit. If an index is updated
     /// with a delay, returns the time at which all indexes will show the write.
-    pub fn commit(&mut self, at: Position, key: &Key, item: Option<Arc<Item>>) -> Option<i64> {
+    pub(super) fn commit(
+        &mut self,
+        at: Position,
+        key: &Key,
+        item: Option<Arc<Item>>,
+    ) -> Option<i64> {
         assert!(self.table_deletion.is_none(), "write to a deleted table");
         self.finish_backfills_before_refresh(at.instant_us);
         self.statistics
@@ -188,6 +210,13 @@ impl Store {
             }
             if let Some(new) = &item {
                 expiry.enqueue(key, at, new);
+            }
+        }
+        if let Some(order) = &mut self.hash_order {
+            match (&before, &item) {
+                (_, Some(new)) => order.insert(key, new),
+                (Some(old), None) => order.remove(key, old),
+                (None, None) => {}
             }
         }
         let mut visible_us = None;
@@ -258,6 +287,9 @@ impl Store {
         for index in &mut self.indexes {
             index.replace(entry.key(), before.as_ref(), Some(&item));
         }
+        if let Some(order) = &mut self.hash_order {
+            order.insert(entry.key(), &item);
+        }
         if let Some(old) = &before {
             self.live_totals.remove(item_size_bytes(old));
         }
@@ -281,7 +313,7 @@ impl Store {
     }
 
     /// Enables TTL. An item is deleted `lag` after the time in its `attribute`.
-    pub fn enable_ttl(&mut self, attribute: String, since_us: i64, lag: Lag) {
+    pub(super) fn enable_ttl(&mut self, attribute: String, since_us: i64, lag: Lag) {
         let mut expiry = Expiry::new(attribute, since_us, lag);
         for (key, chain) in &self.live_items {
             if let Some(item) = chain.latest() {
@@ -293,14 +325,19 @@ impl Store {
     }
 
     /// Disables TTL.
-    pub fn disable_ttl(&mut self) {
+    pub(super) fn disable_ttl(&mut self) {
         self.discarded
             .extend(self.expiry.take().map(Discarded::Expiry));
     }
 
-    /// The next key that is due for deletion, with its due time.
-    pub fn next_expired(&self, now_us: i64) -> Option<(i64, Key)> {
-        self.expiry.as_ref()?.next_expired(now_us)
+    /// Whether TTL is enabled.
+    pub fn has_ttl(&self) -> bool {
+        self.expiry.is_some()
+    }
+
+    /// The next key that TTL will delete, with the time of that.
+    pub(super) fn next_expiry(&self) -> Option<&(i64, Key)> {
+        self.expiry.as_ref()?.first()
     }
 
     /// The number of items and their bytes, as of the last refresh of the statistics (TABLE-019).
@@ -316,7 +353,7 @@ impl Store {
     /// Prepares an index for reading: completes its backfill and applies the writes that are due.
     pub fn catch_up_index(&mut self, name: &str, now_us: i64) {
         self.finish_backfill(name);
-        if let Some(index) = self.indexes.iter_mut().find(|index| index.name() == name) {
+        if let Some(index) = self.index_mut(name) {
             index.apply_pending(now_us);
         }
     }
@@ -326,11 +363,16 @@ impl Store {
         self.indexes.iter().find(|index| index.name() == name)
     }
 
+    /// The mutable form of [`Self::index`].
+    pub fn index_mut(&mut self, name: &str) -> Option<&mut IndexStore> {
+        self.indexes.iter_mut().find(|index| index.name() == name)
+    }
+
     /// Drops an index.
     pub fn remove_index(&mut self, name: &str) {
         if let Some(position) = self.indexes.iter().position(|index| index.name() == name) {
             let index = self.indexes.swap_remove(position);
-            self.discarded.push(Discarded::Index(index));
+            self.discarded.push(Discarded::Index(index.into()));
         }
     }
 
@@ -343,6 +385,13 @@ impl Store {
             .sum::<usize>()
             + self.deleted.version_count()
     }
+}
+
+/// The current version of each item.
+fn latest(items: &BTreeMap<Key, VersionChain>) -> impl Iterator<Item = (&Key, &Arc<Item>)> {
+    items
+        .iter()
+        .filter_map(|(key, chain)| Some((key, chain.latest()?)))
 }
 
 #[cfg(test)]

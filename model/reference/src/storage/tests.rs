@@ -381,7 +381,7 @@ fn the_invariant_check_detects_corrupted_state() {
             tenant.backups.values_mut().next().unwrap().expires_us = Some(0);
         }),
         ("TTL", |tenant, _, _| {
-            tenant.ttl_tables.insert("music".into());
+            tenant.tables.get_mut("music").unwrap().ttl.attribute = Some("ttl".into());
         }),
         ("deletion queue", |tenant, _, _| {
             tenant.deletions.insert((0, "music".into()));

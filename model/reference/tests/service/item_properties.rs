@@ -83,20 +83,33 @@ proptest! {
     }
 
     #[test]
-    fn concatenated_segments_equal_a_full_scan(genres in proptest::collection::vec(0..4_u8, 0..24), total in 1..6_u32) {
+    fn concatenated_segments_equal_a_full_scan(
+        genres in proptest::collection::vec(0..4_u8, 0..24),
+        totals in proptest::collection::vec(1..6_u32, 3),
+    ) {
         let mut aws = table_with_genres(&genres);
-        for index in [Value::Null, json!("by-genre")] {
-            let scan = merged(json!({"TableName": "music", "IndexName": index}), json!({}));
-            let (mut whole, _) = read_all_pages(&mut aws, "Scan", scan.clone(), None);
-            let mut parts = Vec::new();
-            for segment in 0..total {
-                let segment_parameters = json!({"Segment": segment, "TotalSegments": total});
-                parts.extend(read_all_pages(&mut aws, "Scan", merged(scan.clone(), segment_parameters), Some(3)).0);
+        for (round, total) in totals.into_iter().enumerate() {
+            for index in [Value::Null, json!("by-genre")] {
+                let scan = merged(json!({"TableName": "music", "IndexName": index}), json!({}));
+                let (mut whole, _) = read_all_pages(&mut aws, "Scan", scan.clone(), None);
+                let mut parts = Vec::new();
+                for segment in 0..total {
+                    let segment_parameters = json!({"Segment": segment, "TotalSegments": total});
+                    parts.extend(read_all_pages(&mut aws, "Scan", merged(scan.clone(), segment_parameters), Some(3)).0);
+                }
+                let by_key = |item: &Value| item["sk"].as_i64();
+                whole.sort_by_key(by_key);
+                parts.sort_by_key(by_key);
+                prop_assert_eq!(parts, whole);
             }
-            let by_key = |item: &Value| item["sk"].as_i64();
-            whole.sort_by_key(by_key);
-            parts.sort_by_key(by_key);
-            prop_assert_eq!(parts, whole);
+            // Later Scans have to show a new item, one that moves in the index, and a deletion.
+            let partition = format!("p{round}");
+            aws.put("music", json!({"pk": "new", "sk": 100 + round, "genre": "g0"}));
+            aws.put("music", json!({"pk": partition, "sk": round, "genre": "other"}));
+            let key = wire_item(json!({"pk": partition, "sk": round + 3}));
+            aws.ok("DeleteItem", json!({"TableName": "music", "Key": key}));
+            aws.advance_s(10);
+            aws.service.check_invariants().unwrap();
         }
     }
 

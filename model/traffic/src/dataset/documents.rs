@@ -1,7 +1,7 @@
 //! Deep, wide and empty containers, and attributes that look like a store's own metadata.
 
 use lookback_protocol::number::Number;
-use lookback_protocol::value::AttributeValue::{self, B, Bool, Bs, L, M, Ns, Null, S, Ss};
+use lookback_protocol::value::AttributeValue::{self, B, Bool, Bs, Ns, Null, S, Ss};
 use lookback_protocol::value::{Item, NESTING_LEVELS_MAX};
 
 use super::items::{attributes, number, text};
@@ -24,12 +24,18 @@ const METADATA_NAMES: &[&str] = &[
 pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, Item)> {
     let mut non_key_attributes = vec![Item::new()];
     for value in minimal_values() {
-        let nested = M(attributes([
+        let nested = AttributeValue::map(attributes([
             ("m", value.clone()),
-            ("l", L(vec![value.clone(), text("x"), value.clone()])),
+            (
+                "l",
+                AttributeValue::list(vec![value.clone(), text("x"), value.clone()]),
+            ),
         ]));
         non_key_attributes.push(attributes([(VALUE, value.clone())]));
-        non_key_attributes.push(attributes([("map", nested), ("list", L(vec![value]))]));
+        non_key_attributes.push(attributes([
+            ("map", nested),
+            ("list", AttributeValue::list(vec![value])),
+        ]));
     }
     let containers = deeply_nested_values()
         .chain(wide_containers())
@@ -42,7 +48,7 @@ pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(
     );
     non_key_attributes.push(attributes([
         ("a.b", number(1)),
-        ("a", M(attributes([("b", number(2))]))),
+        ("a", AttributeValue::map(attributes([("b", number(2))]))),
     ]));
     // Each is a prefix length and a last character. The first two names differ only after 255 bytes.
     let long_names = [(255, '1'), (255, '2'), (2_000, '1'), (32_999, '1')];
@@ -55,13 +61,13 @@ pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(
     for value in [
         Bool(true),
         number(1_700_000_000),
-        M(attributes([("pk", text("inner"))])),
+        AttributeValue::map(attributes([("pk", text("inner"))])),
     ] {
         let names = METADATA_NAMES.iter().chain(&AttributeValue::DESCRIPTORS);
         let named: Item = names
             .map(|name| ((*name).to_owned(), value.clone()))
             .collect();
-        non_key_attributes.push(attributes([(VALUE, M(named.clone()))]));
+        non_key_attributes.push(attributes([(VALUE, AttributeValue::map(named.clone()))]));
         non_key_attributes.push(named);
     }
     // Items that differ only in their keys.
@@ -98,8 +104,8 @@ fn minimal_values() -> Vec<AttributeValue> {
         number(0),
         text(""),
         B(Vec::new()),
-        L(Vec::new()),
-        M(Item::new()),
+        AttributeValue::list(Vec::new()),
+        AttributeValue::map(Item::new()),
         Ss([String::new()].into()),
         Ss([String::new(), "1".to_owned()].into()),
         Ns([Number::from(0_u64)].into()),
@@ -120,18 +126,20 @@ fn deeply_nested_values() -> impl Iterator<Item = AttributeValue> {
     ];
     shapes.into_iter().map(|(levels, map_every)| {
         (1..levels).fold(B(vec![0xff, 0]), |inner, level| match level % map_every {
-            0 => M(attributes([("down", inner), ("level", number(level))])),
-            _ => L(vec![inner, number((1 << 30) + level)]),
+            0 => AttributeValue::map(attributes([("down", inner), ("level", number(level))])),
+            _ => AttributeValue::list(vec![inner, number((1 << 30) + level)]),
         })
     })
 }
 
 fn wide_containers() -> [AttributeValue; 5] {
     [
-        L((0..WIDE_ELEMENT_COUNT).rev().map(number).collect()),
-        M((0..WIDE_ELEMENT_COUNT)
-            .map(|it| (format!("{it:04}"), Bool(it % 2 == 0)))
-            .collect()),
+        AttributeValue::list((0..WIDE_ELEMENT_COUNT).rev().map(number).collect()),
+        AttributeValue::map(
+            (0..WIDE_ELEMENT_COUNT)
+                .map(|it| (format!("{it:04}"), Bool(it % 2 == 0)))
+                .collect(),
+        ),
         Ss((0..WIDE_ELEMENT_COUNT).map(|it| it.to_string()).collect()),
         Ns((0..WIDE_ELEMENT_COUNT as u64).map(Number::from).collect()),
         Bs((0..WIDE_ELEMENT_COUNT as u16)
@@ -142,30 +150,33 @@ fn wide_containers() -> [AttributeValue; 5] {
 
 /// Containers that resemble a typed value, a set or a list.
 fn lookalikes() -> Vec<AttributeValue> {
-    let single = |name: &str, value| M(attributes([(name, value)]));
+    let single = |name: &str, value| AttributeValue::map(attributes([(name, value)]));
     vec![
         single("S", text("a")),
         single("N", text("1")),
         single("B", text("YQ==")),
         single("NULL", Bool(true)),
         single("BOOL", Bool(false)),
-        single("SS", L(vec![text("a")])),
-        single("L", L(Vec::new())),
-        single("M", single("M", M(Item::new()))),
-        M(attributes([("0", text("a")), ("1", text("b"))])),
-        M(attributes([
+        single("SS", AttributeValue::list(vec![text("a")])),
+        single("L", AttributeValue::list(Vec::new())),
+        single("M", single("M", AttributeValue::map(Item::new()))),
+        AttributeValue::map(attributes([("0", text("a")), ("1", text("b"))])),
+        AttributeValue::map(attributes([
             ("type", text("Buffer")),
-            ("data", L(vec![number(1)])),
+            ("data", AttributeValue::list(vec![number(1)])),
         ])),
-        L(vec![text("b"), text("a")]),
-        L(vec![text("a"), text("a")]),
-        L(vec![B(vec![2]), B(vec![1])]),
-        L(vec![
+        AttributeValue::list(vec![text("b"), text("a")]),
+        AttributeValue::list(vec![text("a"), text("a")]),
+        AttributeValue::list(vec![B(vec![2]), B(vec![1])]),
+        AttributeValue::list(vec![
             number(1),
             S("1".to_owned()),
             Bool(true),
             B(b"1".to_vec()),
         ]),
-        L(vec![L(vec![number(1), number(2)]), L(vec![L(Vec::new())])]),
+        AttributeValue::list(vec![
+            AttributeValue::list(vec![number(1), number(2)]),
+            AttributeValue::list(vec![AttributeValue::list(Vec::new())]),
+        ]),
     ]
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use lookback_protocol::number::Number;
-use lookback_protocol::value::AttributeValue::{self, B, Bs, L, M, N, Ns, S, Ss};
+use lookback_protocol::value::AttributeValue::{self, B, Bs, L, N, Ns, S, Ss};
 use lookback_protocol::value::{ITEM_SIZE_BYTES_MAX, Item, item_size_bytes};
 
 use super::schema::{GROUP_INDEX_KEY, RANK_INDEX_KEY, VALUE};
@@ -143,14 +143,19 @@ fn items_for_scalars(schema: &Schema, values: impl Iterator<Item = Scalar>) -> V
             .collect();
         let body = match variant {
             1 => values_by_name,
-            2 => attributes([("map", M(values_by_name)), ("set", set_of(&values))]),
+            2 => attributes([
+                ("map", AttributeValue::map(values_by_name)),
+                ("set", set_of(&values)),
+            ]),
             _ => attributes([(
                 "list",
-                L(values_by_name
-                    .values()
-                    .cloned()
-                    .chain([set_of(&values)])
-                    .collect()),
+                AttributeValue::list(
+                    values_by_name
+                        .values()
+                        .cloned()
+                        .chain([set_of(&values)])
+                        .collect(),
+                ),
             )]),
         };
         items.push(((ordinary_value(1), Some(ordinary_value(variant))), body));
@@ -223,7 +228,10 @@ fn large_items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, 
     let mut values = vec![
         letters(rng, 4_097),
         letters(rng, 65_536),
-        L(vec![M(attributes([("nested", letters(rng, 70_000))]))]),
+        AttributeValue::list(vec![AttributeValue::map(attributes([(
+            "nested",
+            letters(rng, 70_000),
+        )]))]),
         letters(rng, ITEM_SIZE_BYTES_MAX - key_and_name_bytes),
         // Characters of several bytes lie across every buffer boundary.
         S("é日😀".repeat(24_000)),

@@ -5,7 +5,7 @@ mod update;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use lookback_protocol::value::AttributeValue::{self, Bool, Bs, L, M, Ns, Null, S, Ss};
+use lookback_protocol::value::AttributeValue::{self, Bool, Bs, Ns, Null, S, Ss};
 use lookback_protocol::value::Item;
 use serde_json::json;
 
@@ -194,15 +194,19 @@ impl Generator<'_> {
                 .map(|_| values::edge_case_number(rng))
                 .collect()),
             7 => Bs((0..=length).map(|_| values::edge_case_bytes(rng)).collect()),
-            8 | 9 => L((0..length).map(|_| self.random_value(depth - 1)).collect()),
-            _ => M((0..length)
-                .map(|_| {
-                    (
-                        self.random_map_key().to_owned(),
-                        self.random_value(depth - 1),
-                    )
-                })
-                .collect()),
+            8 | 9 => {
+                AttributeValue::list((0..length).map(|_| self.random_value(depth - 1)).collect())
+            }
+            _ => AttributeValue::map(
+                (0..length)
+                    .map(|_| {
+                        (
+                            self.random_map_key().to_owned(),
+                            self.random_value(depth - 1),
+                        )
+                    })
+                    .collect(),
+            ),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use lookback_protocol::value::AttributeValue::{self, Bool, L, M, Ss};
+use lookback_protocol::value::AttributeValue::{self, Bool, Ss};
 use lookback_protocol::value::{ITEM_SIZE_BYTES_MAX, Item};
 use lookback_protocol::wire::AnswerItem;
 use serde_json::{Value, json};
@@ -196,8 +196,8 @@ pub(super) fn starting_item(schema: &Schema, key: &Key) -> Item {
         (VALUE, text("old")),
         ("n", number(1)),
         ("tags", tags(&["a", "b"])),
-        ("l", L(vec![number(1), number(2)])),
-        ("m", M(attributes([("x", number(1))]))),
+        ("l", AttributeValue::list(vec![number(1), number(2)])),
+        ("m", AttributeValue::map(attributes([("x", number(1))]))),
     ]);
     schema.with_key(key, body)
 }
@@ -232,7 +232,7 @@ impl<'a> Operations<'a> {
             with_condition(write, condition).expecting(Expected::AcceptedOnce)
         };
         let new_rank = self.schema.ordinary_value(RANK_INDEX_KEY, 2).value();
-        let list_of_one = || L(vec![number(1)]);
+        let list_of_one = || AttributeValue::list(vec![number(1)]);
         let legacy_update =
             json!({ "AttributeUpdates": { "n": { "Action": "PUT", "Value": number(7) } } });
         // An item that is put and deleted within the same round.
@@ -257,9 +257,17 @@ impl<'a> Operations<'a> {
                 "SET #a.x = :v",
                 "m",
                 Some(edge_case_value.clone()),
-                Some(M(attributes([("x", edge_case_value.clone())]))),
+                Some(AttributeValue::map(attributes([(
+                    "x",
+                    edge_case_value.clone(),
+                )]))),
             ),
-            self.update("REMOVE #a.x", "m", None, Some(M(Item::new()))),
+            self.update(
+                "REMOVE #a.x",
+                "m",
+                None,
+                Some(AttributeValue::map(Item::new())),
+            ),
             self.update("REMOVE #a[1]", "l", None, Some(list_of_one())),
             self.update(
                 "SET #a = if_not_exists(#a, :v)",
@@ -293,7 +301,7 @@ impl<'a> Operations<'a> {
                     "SET #a = list_append(#a, :v)",
                     "l",
                     Some(list_of_one()),
-                    Some(L(vec![number(1), number(2), number(1)])),
+                    Some(AttributeValue::list(vec![number(1), number(2), number(1)])),
                 ),
                 "attribute_not_exists(#a[2])",
             ),

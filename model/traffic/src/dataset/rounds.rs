@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use lookback_protocol::number::Number;
-use lookback_protocol::value::AttributeValue::{self, B, Bool, L, M, N, Null, S, Ss};
+use lookback_protocol::value::AttributeValue::{self, B, Bool, N, Null, S, Ss};
 use lookback_protocol::value::{Item, item_size_bytes};
 
 use super::items::{attributes, number, text};
@@ -182,7 +182,7 @@ fn edge_case_value(kind: Kind, rng: &mut SeededRng) -> AttributeValue {
         Kind::Numbers => N(Number::from(u64::MAX - random_number)),
         Kind::Text => S(format!(" \"e\u{301}\\\r\n😀\0{random_number} ")),
         Kind::Bytes => B([&[0, 0xff, 0xfb][..], &random_number.to_le_bytes()].concat()),
-        Kind::Documents => M(values::edge_case_attributes(rng)),
+        Kind::Documents => AttributeValue::map(values::edge_case_attributes(rng)),
         Kind::Large => S(format!("{random_number:010}").repeat(900)),
         Kind::Many | Kind::History | Kind::Mixed => S(random_number.to_string()),
     }
@@ -190,7 +190,12 @@ fn edge_case_value(kind: Kind, rng: &mut SeededRng) -> AttributeValue {
 
 /// Items that alternate between two values which a careless comparison takes for equal.
 fn near_equal_value_changes(schema: &Schema, round: usize) -> impl Iterator<Item = Effect> {
-    let nested = |value| M(attributes([("m", M(attributes([("m", value)])))]));
+    let nested = |value| {
+        AttributeValue::map(attributes([(
+            "m",
+            AttributeValue::map(attributes([("m", value)])),
+        )]))
+    };
     let long = |last: char| S(format!("{}{last}", "x".repeat(4_200)));
     let pairs = [
         (text("1"), number(1)),
@@ -202,8 +207,14 @@ fn near_equal_value_changes(schema: &Schema, round: usize) -> impl Iterator<Item
         (text("YQ=="), B(b"a".to_vec())),
         (B(vec![0xfe]), B(vec![0xff])),
         (N(Number::from(u64::MAX)), N(Number::from(u64::MAX - 1))),
-        (L(vec![number(1), number(2)]), L(vec![number(2), number(1)])),
-        (L(vec![text("a")]), Ss(["a".to_owned()].into())),
+        (
+            AttributeValue::list(vec![number(1), number(2)]),
+            AttributeValue::list(vec![number(2), number(1)]),
+        ),
+        (
+            AttributeValue::list(vec![text("a")]),
+            Ss(["a".to_owned()].into()),
+        ),
         (nested(number(1)), nested(number(2))),
         (long('1'), long('2')),
         (text("same"), text("same")),

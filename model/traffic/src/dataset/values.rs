@@ -88,7 +88,7 @@ pub(crate) fn edge_case_attributes_json(seed: u64) -> Map<String, Value> {
 
 /// A few small attributes of different types, with edge-case names and values.
 pub(super) fn edge_case_attributes(rng: &mut SeededRng) -> Item {
-    use AttributeValue::{B, Bool, Bs, L, M, N, Ns, Null, S, Ss};
+    use AttributeValue::{B, Bool, Bs, N, Ns, Null, S, Ss};
     let text = |rng: &mut SeededRng| rng.pick("", TEXTS).to_owned();
     let binary = |rng: &mut SeededRng| rng.pick(&[][..], BYTES).to_vec();
     let number = Number::parse(rng.pick("-1", MAGNITUDES));
@@ -96,8 +96,16 @@ pub(super) fn edge_case_attributes(rng: &mut SeededRng) -> Item {
         0 => Ss([text(rng), text(rng)].into()),
         1 => Ns([random_number(rng), random_number(rng)].into()),
         2 => Bs([binary(rng), binary(rng)].into()),
-        3 => L(vec![Null, Bool(false), L(Vec::new()), S(String::new())]),
-        _ => M(Item::from_iter([("S".to_owned(), M(Item::new()))])),
+        3 => AttributeValue::list(vec![
+            Null,
+            Bool(false),
+            AttributeValue::list(Vec::new()),
+            S(String::new()),
+        ]),
+        _ => AttributeValue::map(Item::from_iter([(
+            "S".to_owned(),
+            AttributeValue::map(Item::new()),
+        )])),
     };
     Item::from_iter([
         ("hard_text".to_owned(), S(text(rng))),

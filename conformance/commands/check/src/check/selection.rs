@@ -48,7 +48,10 @@ impl Selection {
         for id in &self.ids {
             find_case(cases, id)?;
         }
-        if let Some(filter) = self.unused_filters(&Vec::from_iter(cases)).next() {
+        if let Some(filter) = self
+            .unused_filters(&Vec::from_iter(Case::ids(cases)))
+            .next()
+        {
             return Err(CommandError(format!("--filter {filter}: {NO_MATCH}")));
         }
         let selected: Vec<&Case> = cases.iter().filter(|case| self.includes(case)).collect();
@@ -106,11 +109,11 @@ impl Selection {
         Ok(())
     }
 
-    /// The filters that match none of these cases.
-    pub(crate) fn unused_filters(&self, cases: &[&Case]) -> impl Iterator<Item = &String> {
+    /// The filters that match none of these ids.
+    pub(crate) fn unused_filters(&self, ids: &[&str]) -> impl Iterator<Item = &String> {
         self.filters
             .iter()
-            .filter(|filter| !cases.iter().any(|case| filter_matches(filter, &case.id)))
+            .filter(|filter| !ids.iter().any(|id| filter_matches(filter, id)))
     }
 
     /// Whether cases are chosen by their ids or by patterns.

@@ -53,15 +53,21 @@ pub fn run(args: &CasesArgs) -> Result<(), CommandError> {
         ..Selection::default()
     };
     let source = Source::find(args.corpus.as_deref())?;
-    let corpus = Corpus::load_selected(&source, &|id| selection.passes_filters(id))?;
-    let chosen = Vec::from_iter(corpus.cases.iter().filter(|it| selection.includes(it)));
-    for filter in selection.unused_filters(&chosen) {
+    let corpus = Corpus::load_selected(&source, &|_| false)?;
+    let loaded = (corpus.cases.iter()).map(|it| (it.id.as_str(), it.clause(), &it.title));
+    let indexed =
+        (corpus.unloaded.iter()).map(|it| (it.id.as_str(), it.clause.as_str(), &it.title));
+    let mut chosen = Vec::from_iter(loaded.chain(indexed));
+    chosen.retain(|(id, ..)| selection.passes_filters(id));
+    chosen.sort_unstable();
+    let ids = Vec::from_iter(chosen.iter().map(|(id, ..)| *id));
+    for filter in selection.unused_filters(&ids) {
         lookback_command::warn(&format!("{filter} matches no case"));
     }
-    let width = chosen.iter().map(|it| it.id.len()).max().unwrap_or(0);
+    let width = ids.iter().map(|id| id.len()).max().unwrap_or(0);
     let lines: String = chosen
         .iter()
-        .map(|case| format!("{:width$}  {:18}  {}\n", case.id, case.clause(), case.title))
+        .map(|(id, clause, title)| format!("{id:width$}  {clause:18}  {title}\n"))
         .collect();
     print(&lines);
     Ok(())

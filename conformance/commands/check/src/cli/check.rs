@@ -162,7 +162,9 @@ impl<'a> CheckCommand<'a> {
                 "{id} is not run, because --filter, --level or --tier excludes it"
             ));
         }
-        for filter in selection.unused_filters(&cases) {
+        for filter in
+            selection.unused_filters(&Vec::from_iter(cases.iter().map(|it| it.id.as_str())))
+        {
             lookback_command::warn(&format!("--filter {filter} selects no case"));
         }
         if args.aws.aws || args.resume.is_some() {

@@ -23,6 +23,8 @@ fn summary(case: &Case) -> CaseSummary {
     let columns = columns().filter(|it| own == Some(*it) || shares(case, *it));
     CaseSummary {
         id: case.id.clone(),
+        title: case.title.clone(),
+        clause: case.clause().to_owned(),
         level: level.map(|it| it.name.to_owned()),
         paths: columns
             .map(|it| (it, it.and_then(|path| Dimension::of(case, path))))

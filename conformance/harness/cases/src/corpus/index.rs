@@ -1,4 +1,4 @@
-//! What a report needs to know of the cases that a run has not selected, so that they need not be generated.
+//! What a report or a listing needs to know of the cases that it does not run, so that they need not be generated.
 //!
 //! The index is a cache. An entry counts only for the exact text that it was made from, so a new or edited file is loaded and
 //! validated without it. Entries also depend on the generators, so a program always uses its built-in index, which a test checks.
@@ -15,6 +15,9 @@ use crate::finding::RecoveryPath;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CaseSummary {
     pub id: String,
+    pub title: String,
+    /// The first of its clauses.
+    pub clause: String,
     /// The level that cannot be reached without it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<String>,

@@ -262,7 +262,7 @@ fn value_change(
             (format!(".{subpath}"), expected, found)
         }
         (Some(AttributeValue::L(expected)), Some(AttributeValue::L(found))) => {
-            let pairs = expected.iter().zip(found);
+            let pairs = expected.iter().zip(found.iter());
             let index = pairs.take_while(|(left, right)| left == right).count();
             let (subpath, expected, found) = value_change(expected.get(index), found.get(index));
             (format!("[{index}]{subpath}"), expected, found)

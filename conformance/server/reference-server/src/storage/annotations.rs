@@ -1,29 +1,66 @@
-//! Per-version object metadata that the underlying stores cannot hold: ETags and attributes.
+//! Per-version object metadata that the underlying stores cannot hold, such as ETags.
 //!
 //! Folder storage also saves them to disk. An annotation becomes invalid when its object is replaced, even by another
 //! program.
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use object_store::ObjectMeta;
 use object_store::path::Path;
 
-/// One kind of extra object metadata (ETags or attributes), by object path.
-#[derive(Debug, Default)]
+/// What an annotation says.
+#[derive(Clone, Copy, Debug)]
+pub enum Kind {
+    /// The ETag, without quotes. If an object has none, its ETag is the MD5 of its content.
+    Etag,
+    /// An MD5 that a read has computed. It is kept apart, so that a read never replaces the ETag of a concurrent upload.
+    Digest,
+    /// Metadata and tags, as the S3 API encodes them.
+    Attributes,
+    /// The [`Encryption`](super::upload::Encryption) as JSON.
+    Encryption,
+    /// LastModified by the service's clock, in microseconds since the Unix epoch. Other objects have the underlying store's.
+    Time,
+}
+
+impl Kind {
+    const ALL: [Self; 5] = [
+        Self::Etag,
+        Self::Digest,
+        Self::Attributes,
+        Self::Encryption,
+        Self::Time,
+    ];
+
+    /// Where it is saved. These cannot clash with buckets, because a bucket name cannot start with a dot.
+    fn subfolder(self) -> Option<&'static str> {
+        match self {
+            Self::Etag => Some(".lookback-etags"),
+            Self::Digest => None,
+            Self::Attributes => Some(".lookback-attributes"),
+            Self::Encryption => Some(".lookback-encryption"),
+            Self::Time => Some(".lookback-times"),
+        }
+    }
+}
+
+/// An object's annotation of each kind, with the [`digest`] of the version to which it applies.
+type Entry = [Option<(u64, Box<str>)>; Kind::ALL.len()];
+
+/// The annotations of all objects.
+#[derive(Debug)]
 pub struct Annotations {
-    /// Each object's annotation, and the object version to which it applies.
-    cache: Mutex<BTreeMap<Path, (Version, String)>>,
+    cache: Mutex<BTreeMap<Path, Entry>>,
     /// The folder in which annotations are saved, or `None` to keep them only in memory.
-    folder: Option<PathBuf>,
+    root: Option<PathBuf>,
 }
 
 /// Identifies a version of an object: the underlying store's ETag, the size and the modification time.
-type Version = String;
-
-fn version(meta: &ObjectMeta) -> Version {
+fn version(meta: &ObjectMeta) -> String {
     let modified_us = meta.last_modified.timestamp_micros();
     format!(
         "{} {} {modified_us}",
@@ -32,22 +69,30 @@ fn version(meta: &ObjectMeta) -> Version {
     )
 }
 
+fn digest(version: &str) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(version)
+}
+
 impl Annotations {
-    /// Annotations that can be saved in `folder`.
-    pub fn saved_in(folder: Option<PathBuf>) -> Self {
+    /// Annotations that can be saved below `root`.
+    pub fn saved_in(root: Option<PathBuf>) -> Self {
         Self {
             cache: Mutex::default(),
-            folder,
+            root,
         }
     }
 
-    fn cache(&self) -> MutexGuard<'_, BTreeMap<Path, (Version, String)>> {
+    fn cache(&self) -> MutexGuard<'_, BTreeMap<Path, Entry>> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn folder(&self, kind: Kind) -> Option<PathBuf> {
+        Some(self.root.as_ref()?.join(kind.subfolder()?))
+    }
+
     /// Candidate files for a saved annotation: the object's path, and a digest of it for paths that the file system rejects.
-    fn files(&self, path: &Path) -> Vec<PathBuf> {
-        let Some(folder) = &self.folder else {
+    fn files(&self, kind: Kind, path: &Path) -> Vec<PathBuf> {
+        let Some(folder) = self.folder(kind) else {
             return Vec::new();
         };
         let digest = lookback_formats::Md5::of(path.as_ref()).to_hex();
@@ -58,23 +103,27 @@ impl Annotations {
     }
 
     /// The annotation of this version, if it is known.
-    pub fn get(&self, meta: &ObjectMeta) -> Option<String> {
+    pub fn get(&self, kind: Kind, meta: &ObjectMeta) -> Option<String> {
         let version = version(meta);
-        if let Some((stored_version, text)) = self.cache().get(&meta.location) {
-            return (*stored_version == version).then(|| text.clone());
+        if let Some(entry) = self.cache().get(&meta.location)
+            && let Some(Some((stored_digest, text))) = entry.get(kind as usize)
+        {
+            return (*stored_digest == digest(&version)).then(|| text.to_string());
         }
-        self.files(&meta.location).into_iter().find_map(|file| {
-            let saved = fs::read_to_string(file).ok()?;
-            let (stored_version, text) = saved.split_once('\n')?;
-            (stored_version == version).then(|| text.to_owned())
-        })
+        self.files(kind, &meta.location)
+            .into_iter()
+            .find_map(|file| {
+                let saved = fs::read_to_string(file).ok()?;
+                let (stored_version, text) = saved.split_once('\n')?;
+                (stored_version == version).then(|| text.to_owned())
+            })
     }
 
     /// Annotates this version. With `persist`, the annotation outlasts a restart.
-    pub fn set(&self, meta: &ObjectMeta, text: String, persist: bool) {
+    pub fn set(&self, kind: Kind, meta: &ObjectMeta, text: String, persist: bool) {
         let version = version(meta);
         // If saving fails, the annotation lasts until the server stops.
-        for file in self.files(&meta.location) {
+        for file in self.files(kind, &meta.location) {
             let result = match persist {
                 true => fs::create_dir_all(file.parent().unwrap_or(&file))
                     .and_then(|()| fs::write(&file, format!("{version}\n{text}"))),
@@ -84,21 +133,36 @@ impl Annotations {
                 break;
             }
         }
-        self.cache().insert(meta.location.clone(), (version, text));
+        let mut cache = self.cache();
+        let entry = cache.entry(meta.location.clone()).or_default();
+        if let Some(slot) = entry.get_mut(kind as usize) {
+            *slot = Some((digest(&version), text.into()));
+        }
     }
 
-    /// Removes an object's annotation.
-    pub fn forget(&self, path: &Path) {
-        for file in self.files(path) {
+    /// Removes one annotation of an object.
+    pub fn forget(&self, kind: Kind, path: &Path) {
+        for file in self.files(kind, path) {
             // A leftover file is harmless: it matches no later version.
             let _ = fs::remove_file(file);
+        }
+        let mut cache = self.cache();
+        if let Some(slot) = cache.get_mut(path).and_then(|it| it.get_mut(kind as usize)) {
+            *slot = None;
+        }
+    }
+
+    /// Removes all annotations of an object.
+    pub fn forget_object(&self, path: &Path) {
+        for kind in Kind::ALL {
+            self.forget(kind, path);
         }
         self.cache().remove(path);
     }
 
     /// Removes the saved annotations of a bucket. The bucket must be empty.
     pub fn forget_bucket(&self, bucket: &str) {
-        if let Some(folder) = &self.folder {
+        for folder in Kind::ALL.into_iter().filter_map(|kind| self.folder(kind)) {
             let _ = fs::remove_dir_all(folder.join(bucket));
         }
     }

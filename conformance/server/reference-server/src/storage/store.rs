@@ -3,6 +3,7 @@
 mod buckets;
 pub(crate) mod gaps;
 pub(crate) mod lifecycle;
+pub(crate) mod listing;
 mod rules;
 #[cfg(test)]
 mod tests;
@@ -16,11 +17,12 @@ use std::time::{Duration, SystemTime};
 use axum::body::Bytes;
 use futures::TryStreamExt;
 use futures::stream::BoxStream;
+use lookback_client::s3::S3Endpoint;
 use lookback_formats::{Md5, Md5Writer};
 use object_store::memory::InMemory;
 use object_store::{GetOptions, GetRange, ObjectMeta, ObjectStore, ObjectStoreExt};
 
-use super::annotations::Annotations;
+use super::annotations::{Annotations, Kind};
 use super::error::StoreError;
 use super::location::Location;
 use super::transfers::PausedExports;
@@ -28,21 +30,15 @@ use super::upload::{Encryption, Upload};
 
 pub use buckets::Bucket;
 use buckets::Buckets;
+use listing::KeyIndex;
 
 /// Buckets of objects.
 #[derive(Debug)]
 pub struct Store {
     buckets: Buckets,
-    /// ETags without quotes. If an object has none here, its ETag is the MD5 of its content.
-    etags: Annotations,
-    /// The MD5s that reads have computed. They are kept apart, so that a read never replaces the ETag of a concurrent upload.
-    digests: Annotations,
-    /// Metadata and tags, as the S3 API encodes them.
-    attributes: Annotations,
-    /// Each [`Encryption`] as JSON.
-    encryptions: Annotations,
-    /// LastModified by the service's clock, in microseconds since the Unix epoch. Other objects have the underlying store's.
-    times: Annotations,
+    /// `None` where other programs may write objects too.
+    keys: Option<KeyIndex>,
+    annotations: Annotations,
     /// The latest reading of the service's clock, or -1 if there is none.
     clock_us: AtomicI64,
     rules: rules::RulesByBucket,
@@ -79,19 +75,17 @@ impl Store {
     /// # Errors
     /// The folder cannot be created.
     pub fn open(location: &Location) -> Result<Self, OpenError> {
-        Buckets::open(location).map(Self::new)
+        match location {
+            Location::Memory => Ok(Self::memory()),
+            Location::Folder(folder) => Buckets::in_folder(folder).map(Self::new),
+            Location::Endpoint(url) => Ok(Self::new(Buckets::at(S3Endpoint::new(url.clone())))),
+        }
     }
 
     fn new(buckets: Buckets) -> Self {
-        // These subfolders cannot clash with buckets, because a bucket name cannot start with a dot.
-        let annotations =
-            |name| Annotations::saved_in(buckets.folder().map(|folder| folder.join(name)));
         Self {
-            etags: annotations(".lookback-etags"),
-            digests: Annotations::default(),
-            attributes: annotations(".lookback-attributes"),
-            encryptions: annotations(".lookback-encryption"),
-            times: annotations(".lookback-times"),
+            keys: None,
+            annotations: Annotations::saved_in(buckets.folder().map(PathBuf::from)),
             clock_us: AtomicI64::new(-1),
             rules: rules::RulesByBucket::default(),
             paused_exports: PausedExports::default(),
@@ -101,7 +95,10 @@ impl Store {
 
     /// Buckets in memory.
     pub fn memory() -> Self {
-        Self::within(Arc::new(InMemory::new()))
+        Self {
+            keys: Some(KeyIndex::default()),
+            ..Self::within(Arc::new(InMemory::new()))
+        }
     }
 
     /// Keeps buckets as top-level folders of `objects`. Only buckets created through this store exist.
@@ -166,13 +163,10 @@ impl Store {
     /// # Errors
     /// The bucket does not exist or is not empty.
     pub async fn delete_bucket(&self, name: &str) -> Result<(), StoreError> {
-        if !self.list(name, "").await?.is_empty() {
+        if self.listing(name, "").await?.next().await?.is_some() {
             return Err(StoreError::BucketNotEmpty(name.to_owned()));
         }
-        self.etags.forget_bucket(name);
-        self.attributes.forget_bucket(name);
-        self.encryptions.forget_bucket(name);
-        self.times.forget_bucket(name);
+        self.annotations.forget_bucket(name);
         self.rules().remove(name);
         self.buckets.remove(name)
     }
@@ -204,22 +198,34 @@ impl Store {
             .finish()
             .await
             .map_err(|error| StoreError::of_write(bucket, key, error))?;
+        if let Some(keys) = &self.keys {
+            keys.insert(bucket, key);
+        }
         let etag = etag(md5);
         if self.is_local() {
             let (store, path) = self.buckets.locate(bucket, key)?;
             // The upload has succeeded. If this lookup fails, the ETag is computed on first use.
             if let Ok(meta) = store.head(&path).await {
                 // Persist only multipart ETags, which contain `-`. All others can be recomputed from the content.
-                self.etags.set(&meta, etag.clone(), etag.contains('-'));
+                self.annotations
+                    .set(Kind::Etag, &meta, etag.clone(), etag.contains('-'));
                 if let Some(encryption) = encryption {
-                    self.encryptions
-                        .set(&meta, serde_json::json!(encryption).to_string(), true);
+                    self.annotations.set(
+                        Kind::Encryption,
+                        &meta,
+                        serde_json::json!(encryption).to_string(),
+                        true,
+                    );
                 }
                 if let Some(modified_us) = modified_us {
                     // The file's own time is close enough after a restart, unless the clock was moved.
                     let skew_us = modified_us.abs_diff(meta.last_modified.timestamp_micros());
-                    self.times
-                        .set(&meta, modified_us.to_string(), skew_us > 1_000_000);
+                    self.annotations.set(
+                        Kind::Time,
+                        &meta,
+                        modified_us.to_string(),
+                        skew_us > 1_000_000,
+                    );
                 }
             }
         }
@@ -266,7 +272,9 @@ impl Store {
         bucket: &str,
         key: &str,
     ) -> Result<Option<Encryption>, StoreError> {
-        let text = self.encryptions.get(&self.meta(bucket, key).await?);
+        let text = self
+            .annotations
+            .get(Kind::Encryption, &self.meta(bucket, key).await?);
         Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
     }
 
@@ -276,7 +284,9 @@ impl Store {
         bucket: &str,
         key: &str,
     ) -> Result<Option<String>, StoreError> {
-        Ok(self.attributes.get(&self.meta(bucket, key).await?))
+        Ok(self
+            .annotations
+            .get(Kind::Attributes, &self.meta(bucket, key).await?))
     }
 
     /// Sets or removes the serialised metadata and tags of the object's current version.
@@ -287,10 +297,13 @@ impl Store {
         text: Option<String>,
     ) -> Result<(), StoreError> {
         match text {
-            Some(text) => self
-                .attributes
-                .set(&self.meta(bucket, key).await?, text, true),
-            None => self.attributes.forget(&self.buckets.locate(bucket, key)?.1),
+            Some(text) => {
+                self.annotations
+                    .set(Kind::Attributes, &self.meta(bucket, key).await?, text, true)
+            }
+            None => self
+                .annotations
+                .forget(Kind::Attributes, &self.buckets.locate(bucket, key)?.1),
         }
         Ok(())
     }
@@ -307,7 +320,11 @@ impl Store {
         key: String,
         meta: ObjectMeta,
     ) -> Result<ObjectInfo, StoreError> {
-        let etag = match self.etags.get(&meta).or_else(|| self.digests.get(&meta)) {
+        let etag = match self
+            .annotations
+            .get(Kind::Etag, &meta)
+            .or_else(|| self.annotations.get(Kind::Digest, &meta))
+        {
             Some(etag) => etag,
             None if !self.is_local() => {
                 let etag = meta.e_tag.as_deref().unwrap_or_default();
@@ -320,12 +337,16 @@ impl Store {
                     let _ = digest.write_all(&chunk);
                 }
                 let md5 = digest.finish().1.to_hex();
-                self.digests.set(&meta, md5.clone(), false);
+                self.annotations
+                    .set(Kind::Digest, &meta, md5.clone(), false);
                 // The object's upload may have ended meanwhile.
-                self.etags.get(&meta).unwrap_or(md5)
+                self.annotations.get(Kind::Etag, &meta).unwrap_or(md5)
             }
         };
-        let modified_us = self.times.get(&meta).and_then(|text| text.parse().ok());
+        let modified_us = self
+            .annotations
+            .get(Kind::Time, &meta)
+            .and_then(|text| text.parse().ok());
         Ok(ObjectInfo {
             key,
             size: meta.size,
@@ -372,24 +393,6 @@ impl Store {
         Ok(bytes)
     }
 
-    /// Lists the objects with a key prefix, in key order (IMPORT-024).
-    ///
-    /// # Errors
-    /// There is no such bucket.
-    pub async fn list(&self, bucket: &str, prefix: &str) -> Result<Vec<ObjectInfo>, StoreError> {
-        let listed = self.buckets.list(bucket, prefix).await?;
-        let mut objects = Vec::new();
-        for (key, meta) in listed {
-            match self.info(bucket, key, meta).await {
-                // The object was deleted during the listing.
-                Err(StoreError::NoSuchKey(_)) => {}
-                info => objects.push(info?),
-            }
-        }
-        objects.sort_by(|left, right| left.key.cmp(&right.key));
-        Ok(objects)
-    }
-
     /// Deletes an object. A missing object is not an error.
     ///
     /// # Errors
@@ -402,11 +405,10 @@ impl Store {
     /// Like [`Self::delete`], but S3 would keep nothing of the object in a versioned bucket either.
     pub(crate) async fn delete_version(&self, bucket: &str, key: &str) -> Result<(), StoreError> {
         let (store, path) = self.buckets.locate(bucket, key)?;
-        self.etags.forget(&path);
-        self.digests.forget(&path);
-        self.attributes.forget(&path);
-        self.encryptions.forget(&path);
-        self.times.forget(&path);
+        if let Some(keys) = &self.keys {
+            keys.remove(bucket, key);
+        }
+        self.annotations.forget_object(&path);
         match store.delete(&path).await {
             Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
             Err(error) => Err(StoreError::of(bucket, key, &error)),

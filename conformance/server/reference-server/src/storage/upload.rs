@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::sync::Arc;
 
+use axum::body::Bytes;
 use lookback_formats::{Md5, Md5Writer};
 use object_store::ObjectStore;
 use object_store::buffered::BufWriter;
@@ -44,7 +45,8 @@ impl Upload {
     /// The store is full or unreachable. The caller should abort the upload.
     pub async fn write(&mut self, bytes: &[u8]) -> std::io::Result<()> {
         self.digest.write_all(bytes)?;
-        self.writer.write_all(bytes).await
+        // `write_all` would give each object a block of 8 KiB, which a store in memory keeps.
+        Ok(self.writer.put(Bytes::copy_from_slice(bytes)).await?)
     }
 
     /// Makes the object visible and returns its MD5.

@@ -37,7 +37,7 @@ impl Paths {
             }
             AttributeValue::L(elements) => {
                 (0_usize..)
-                    .zip(elements)
+                    .zip(elements.iter())
                     .for_each(|(index, it)| self.add(path, index, it));
             }
             _ => {}

@@ -1,6 +1,7 @@
 //! AttributeUpdates: what UpdateItem does to top-level attributes (ITEM-015).
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use crate::error::ServiceError;
 use crate::expression::Update;
@@ -11,7 +12,7 @@ use crate::wire::check_name;
 use crate::wire::legacy::AttributeValueUpdate;
 
 /// The initial value when ADD appends to a missing list.
-static EMPTY_LIST: AttributeValue = AttributeValue::L(Vec::new());
+static EMPTY_LIST: LazyLock<AttributeValue> = LazyLock::new(|| AttributeValue::list(Vec::new()));
 
 /// One change per attribute.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -51,6 +51,19 @@ fn set_writes_top_level_and_nested_values() {
 }
 
 #[test]
+fn an_update_copies_only_the_documents_that_it_changes() {
+    let before = sample_item();
+    let after = update(before.clone(), "SET letters[1] = :one").unwrap();
+    let (Some(AttributeValue::M(old)), Some(AttributeValue::M(new))) =
+        (before.get("info"), after.get("info"))
+    else {
+        panic!("{after:?}")
+    };
+    assert!(std::sync::Arc::ptr_eq(old, new));
+    assert_eq!(before, sample_item());
+}
+
+#[test]
 fn set_past_the_end_of_a_list_appends() {
     let expected = Some(list(&[s("a"), s("b"), n("3"), n("1"), n("10")]));
     assert_eq!(

@@ -11,8 +11,8 @@ use super::{error_message, item, n, s, table_schema, update};
 /// A document of this many levels.
 fn nested(levels: usize) -> AttributeValue {
     (1..levels).fold(s("x"), |inner, level| match level % 2 {
-        0 => AttributeValue::L(vec![inner]),
-        _ => AttributeValue::M(item(&[("a", inner)])),
+        0 => AttributeValue::list(vec![inner]),
+        _ => AttributeValue::map(item(&[("a", inner)])),
     })
 }
 
@@ -85,8 +85,8 @@ fn documents_have_at_most_32_levels() {
 #[test]
 fn an_update_cannot_exceed_the_nesting_limit() {
     let old = item(&[
-        ("a", AttributeValue::L(vec![nested(31)])),
-        ("b", AttributeValue::L(vec![])),
+        ("a", AttributeValue::list(vec![nested(31)])),
+        ("b", AttributeValue::list(vec![])),
         ("pk", s("p")),
     ]);
     assert!(update(Some(&old), "SET b[0] = a[0]").is_ok());

@@ -17,7 +17,10 @@ fn returned_attributes(selection: ReturnValues, old: Option<&Item>, text: &str) 
 fn old() -> Item {
     item(&[
         ("a", n(1)),
-        ("doc", AttributeValue::M(item(&[("x", n(1)), ("y", n(2))]))),
+        (
+            "doc",
+            AttributeValue::map(item(&[("x", n(1)), ("y", n(2))])),
+        ),
         ("pk", s("p")),
         ("z", n(0)),
     ])
@@ -33,7 +36,7 @@ fn an_update_returns_the_attributes_that_return_values_selects() {
         returned_attributes(ReturnValues::UpdatedOld),
         Some(item(&[
             ("a", n(1)),
-            ("doc", AttributeValue::M(item(&[("x", n(1))]))),
+            ("doc", AttributeValue::map(item(&[("x", n(1))]))),
             ("z", n(0))
         ]))
     );
@@ -41,7 +44,7 @@ fn an_update_returns_the_attributes_that_return_values_selects() {
         returned_attributes(ReturnValues::UpdatedNew),
         Some(item(&[
             ("a", s("red")),
-            ("doc", AttributeValue::M(item(&[("x", s("red"))]))),
+            ("doc", AttributeValue::map(item(&[("x", s("red"))]))),
             ("fresh", n(1))
         ]))
     );

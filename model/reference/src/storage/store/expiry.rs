@@ -55,10 +55,9 @@ impl Expiry {
         }
     }
 
-    /// The next key that is due for deletion, with its due time.
-    pub fn next_expired(&self, now_us: i64) -> Option<(i64, Key)> {
-        let (due_us, key) = self.queue.first()?;
-        (*due_us <= now_us).then(|| (*due_us, key.clone()))
+    /// The next key that will be deleted, with the time of that.
+    pub fn first(&self) -> Option<&(i64, Key)> {
+        self.queue.first()
     }
 
     /// When this version will be deleted, or `None` if its TTL attribute is missing, is no number, or was

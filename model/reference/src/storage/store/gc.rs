@@ -12,12 +12,14 @@ use super::Store;
 use super::chain::{GcOutcome, Position};
 use super::expiry::Expiry;
 use super::index::IndexStore;
+use super::segments::HashOrder;
 use super::snapshot::Snapshot;
 
-/// A dropped index or TTL queue that is waiting to be freed, one entry at a time.
+/// A dropped index, order or TTL queue that is waiting to be freed, one entry at a time.
 #[derive(Debug)]
 pub(super) enum Discarded {
-    Index(IndexStore),
+    Index(Box<IndexStore>),
+    Order(HashOrder<Key>),
     Expiry(Expiry),
 }
 
@@ -26,6 +28,7 @@ impl Discarded {
     fn free_one(&mut self) -> bool {
         match self {
             Self::Index(index) => index.free_one(),
+            Self::Order(order) => order.free_one(),
             Self::Expiry(expiry) => expiry.free_one(),
         }
     }
@@ -107,9 +110,7 @@ impl Store {
 
     /// Marks the table as deleted. Only pinned versions will be kept.
     pub(in crate::storage) fn mark_table_deleted(&mut self, deleted_at: Position) {
-        let indexes = self.indexes.drain(..).map(Discarded::Index);
-        self.discarded.extend(indexes);
-        self.disable_ttl();
+        self.discard_derived_data();
         self.retention.set_window(None);
         self.table_deletion = Some(TableDeletion {
             deleted_at,
@@ -119,9 +120,7 @@ impl Store {
 
     /// Frees up to `versions_max` versions, ignoring pins. Returns `true` when the store is empty.
     pub(in crate::storage) fn free_versions(&mut self, versions_max: usize) -> bool {
-        let indexes = self.indexes.drain(..).map(Discarded::Index);
-        self.discarded.extend(indexes);
-        self.disable_ttl();
+        self.discard_derived_data();
         for _ in 0..versions_max {
             let freed = self.free_discarded()
                 || self.free_gc_queue_entry()
@@ -132,6 +131,15 @@ impl Store {
             }
         }
         false
+    }
+
+    /// Discards all that is derived from the live items.
+    fn discard_derived_data(&mut self) {
+        let indexes = self.indexes.drain(..).map(|it| Discarded::Index(it.into()));
+        self.discarded.extend(indexes);
+        self.discarded
+            .extend(self.hash_order.take().map(Discarded::Order));
+        self.disable_ttl();
     }
 
     /// Frees one entry of a discarded structure. Returns `false` if there is none.

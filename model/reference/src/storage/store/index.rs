@@ -10,6 +10,7 @@ use lookback_protocol::value::Item;
 use super::backfill::Backfill;
 use super::chain::Position;
 use super::lag::Lag;
+use super::segments::{HashOrder, Segment};
 use super::statistics::{ItemTotals, Statistics};
 
 /// The sort key of an index entry: the index key, then the primary key.
@@ -26,6 +27,7 @@ pub(crate) struct IndexStore {
     /// The names of the projected attributes, or `None` for all.
     projected: Option<Vec<String>>,
     entries: BTreeMap<EntryKey, Arc<Item>>,
+    hash_order: Option<HashOrder<EntryKey>>,
     /// The propagation delay. It is constant per key, so the changes to one item stay in order.
     lag: Lag,
     /// Changes that are still propagating, by the time at which they become visible and their commit sequence number.
@@ -53,6 +55,7 @@ impl IndexStore {
             schema,
             projected,
             entries: BTreeMap::new(),
+            hash_order: None,
             lag: Lag::default(),
             pending: BTreeMap::new(),
             live_totals: ItemTotals::default(),
@@ -117,12 +120,15 @@ impl IndexStore {
             expected.replace(key, None, Some(item));
         }
         self.live_totals == expected.live_totals
+            && (self.hash_order.iter()).all(|it| it.is_consistent_with(self.entries.iter()))
             && (!self.pending.is_empty() || self.entries == expected.entries)
     }
 
     /// Frees one entry; `true` when nothing is left.
     pub(super) fn free_one(&mut self) -> bool {
-        self.pending.pop_first().is_none() && self.entries.pop_first().is_none()
+        self.pending.pop_first().is_none()
+            && self.entries.pop_first().is_none()
+            && self.hash_order.as_mut().is_none_or(HashOrder::free_one)
     }
 
     /// Applies a table write to the index. If the index lags, queues the write and returns when it becomes visible.
@@ -197,13 +203,32 @@ impl IndexStore {
     }
 
     fn replace_entry(&mut self, key: &Key, old: Option<Entry<'_>>, new: Option<Entry<'_>>) {
-        if let Some((index_key, _)) = old {
-            self.entries.remove(&(index_key, key.clone()));
+        if let Some((index_key, item)) = old {
+            let entry_key = (index_key, key.clone());
+            if let Some(order) = &mut self.hash_order {
+                order.remove(&entry_key, item);
+            }
+            self.entries.remove(&entry_key);
         }
         if let Some((index_key, item)) = new {
-            self.entries
-                .insert((index_key, key.clone()), Arc::clone(item));
+            let entry_key = (index_key, key.clone());
+            if let Some(order) = &mut self.hash_order {
+                order.insert(&entry_key, item);
+            }
+            self.entries.insert(entry_key, Arc::clone(item));
         }
+    }
+
+    /// The items of a segment, after the entry with this key and these key attributes.
+    pub fn segment<'s>(
+        &'s mut self,
+        segment: Segment,
+        after: Option<(&EntryKey, &Item)>,
+    ) -> impl Iterator<Item = &'s Arc<Item>> + use<'s> {
+        let order = self.hash_order.get_or_insert_with(|| {
+            HashOrder::new(self.schema.as_attributes().hash, self.entries.iter())
+        });
+        order.segment(segment, after)
     }
 
     /// Iterates over a range of index keys in either direction, resuming beyond `after` if given.

@@ -2,7 +2,7 @@
 
 use lookback_protocol::value::item_size_bytes;
 
-use super::{ItemTotals, Store};
+use super::{ItemTotals, Store, latest};
 use crate::invariants::{InvariantViolation, ensure};
 use crate::storage::{StoreId, StoreReferences};
 
@@ -38,13 +38,13 @@ impl Store {
             "{id:?} contains {totals:?} but counts {:?}",
             self.live_totals
         );
+        ensure!(
+            (self.hash_order.iter()).all(|it| it.is_consistent_with(latest(&self.live_items))),
+            "the segments of {id:?} differ from its items"
+        );
         for index in &self.indexes {
-            let items = self
-                .live_items
-                .iter()
-                .filter_map(|(key, chain)| Some((key, chain.latest()?)));
             ensure!(
-                index.is_consistent_with(items),
+                index.is_consistent_with(latest(&self.live_items)),
                 "index {} of {id:?} differs from its table",
                 index.name()
             );

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use std::sync::Arc;
+
 use lookback_protocol::value::AttributeValue::{self, Bs, L, M, N, Ns, Ss};
 use lookback_protocol::value::Item;
 use serde_json::{Map, Value, json};
@@ -196,7 +198,8 @@ impl Generator<'_> {
                 );
                 return current_value.or(Some(new_value));
             }
-            (3.., Some(M(mut map))) => {
+            (3.., Some(M(map))) => {
+                let mut map = Arc::unwrap_or_clone(map);
                 let existing: Vec<&str> = map.keys().map(String::as_str).collect();
                 let new_name = self.random_map_key();
                 let name = self.rng.pick(new_name, &existing).to_owned();
@@ -206,9 +209,10 @@ impl Generator<'_> {
                 );
                 let value = self.add_random_action(expression, &path, map.get(&name), new_value);
                 set_or_remove(&mut map, &name, value);
-                return Some(M(map));
+                return Some(AttributeValue::map(map));
             }
-            (3..6, Some(L(mut list))) if !list.is_empty() => {
+            (3..6, Some(L(list))) if !list.is_empty() => {
+                let mut list = Arc::unwrap_or_clone(list);
                 let (index, new_value) = (
                     self.rng.below(list.len() as u64) as usize,
                     self.random_value(0),
@@ -220,9 +224,10 @@ impl Generator<'_> {
                     new_value,
                 );
                 list.splice(index..=index, value);
-                return Some(L(list));
+                return Some(AttributeValue::list(list));
             }
             (roll @ 3.., Some(L(list))) if expression.applies_at_most_once => {
+                let list = Arc::unwrap_or_clone(list);
                 let new_elements = vec![self.random_value(0), self.random_value(0)];
                 let operands = if roll == 7 {
                     format!("?, {path}")
@@ -232,14 +237,16 @@ impl Generator<'_> {
                 expression.add_action(
                     "SET",
                     format!("{path} = list_append({operands})"),
-                    Some(&L(new_elements.clone())),
+                    Some(&AttributeValue::list(new_elements.clone())),
                 );
-                return Some(L(if roll == 7 {
-                    [new_elements, list]
-                } else {
-                    [list, new_elements]
-                }
-                .concat()));
+                return Some(AttributeValue::list(
+                    if roll == 7 {
+                        [new_elements, list]
+                    } else {
+                        [list, new_elements]
+                    }
+                    .concat(),
+                ));
             }
             (roll @ 3.., Some(N(current_value))) if expression.applies_at_most_once => {
                 let addend = values::edge_case_number(&mut self.rng);

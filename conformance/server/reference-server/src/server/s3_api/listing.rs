@@ -1,6 +1,6 @@
 //! Pagination of object listings, with prefix, delimiter and marker.
 
-use crate::storage::ObjectInfo;
+use crate::storage::{ObjectInfo, Store, StoreError};
 
 /// The maximum number of keys and common prefixes per page.
 pub const PAGE_MAX: usize = 1000;
@@ -29,71 +29,77 @@ pub struct Page {
     pub next: Option<String>,
 }
 
-/// Selects one page from `objects`, which must be sorted by key.
-pub fn page(objects: Vec<ObjectInfo>, query: &ListQuery<'_>) -> Page {
+impl ListQuery<'_> {
+    /// The start of a key up to the first delimiter after the prefix, if it has one.
+    fn common_prefix<'k>(&self, key: &'k str) -> Option<&'k str> {
+        let delimiter = self.delimiter.filter(|it| !it.is_empty())?;
+        let position = key.strip_prefix(self.prefix)?.find(delimiter)?;
+        key.get(..self.prefix.len() + position + delimiter.len())
+    }
+}
+
+/// Reads one page of a bucket.
+///
+/// # Errors
+/// There is no such bucket.
+pub async fn page(store: &Store, bucket: &str, query: &ListQuery<'_>) -> Result<Page, StoreError> {
     let page_size = query
         .max_keys
         .and_then(|page_size| usize::try_from(page_size).ok());
     let page_size = page_size.unwrap_or(PAGE_MAX).min(PAGE_MAX);
+    let mut listing = store.listing(bucket, query.prefix).await?;
+    if let Some(after) = query.after {
+        listing.skip_through(after);
+    }
     let mut page = Page::default();
-    let mut last_listed = None;
-    for object in objects {
-        let Some(suffix) = object.key.strip_prefix(query.prefix) else {
-            continue;
-        };
-        let common_prefix = query
-            .delimiter
-            .filter(|delimiter| !delimiter.is_empty())
-            .and_then(|delimiter| {
-                let end = suffix.find(delimiter)? + delimiter.len();
-                object
-                    .key
-                    .get(..query.prefix.len() + end)
-                    .map(str::to_owned)
-            });
-        let name = common_prefix.as_ref().unwrap_or(&object.key);
-        let is_repeated_prefix =
-            common_prefix.is_some() && page.prefixes.last() == common_prefix.as_ref();
-        if is_repeated_prefix || query.after.is_some_and(|after| name.as_str() <= after) {
+    let mut last_listed: Option<String> = None;
+    while let Some(object) = listing.next().await? {
+        let common_prefix = query.common_prefix(&object.key);
+        if let Some(prefix) = common_prefix {
+            listing.skip_through(&format!("{prefix}{}", char::MAX));
+        }
+        let name = common_prefix.unwrap_or(&object.key);
+        if (last_listed.as_deref().or(query.after)).is_some_and(|last| name <= last) {
             continue;
         }
         if page.objects.len() + page.prefixes.len() == page_size {
             page.next = last_listed;
             break;
         }
-        last_listed = Some(name.clone());
+        last_listed = Some(name.to_owned());
         match common_prefix {
-            Some(prefix) => page.prefixes.push(prefix),
+            Some(prefix) => page.prefixes.push(prefix.to_owned()),
             None => page.objects.push(object),
         }
     }
-    page
+    Ok(page)
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::SystemTime;
-
     use super::*;
 
-    fn objects() -> Vec<ObjectInfo> {
-        let keys = ["a", "b/1", "b/2", "b/c/3", "bb", "c/4"];
-        let object = |key: &str| ObjectInfo {
-            key: key.to_owned(),
-            size: 1,
-            etag: String::new(),
-            modified: SystemTime::UNIX_EPOCH,
-        };
-        keys.into_iter().map(object).collect()
-    }
-
     fn render_page(query: &ListQuery<'_>) -> String {
-        let page = page(objects(), query);
-        let keys: Vec<_> = page
-            .objects
-            .iter()
-            .map(|object| object.key.clone())
-            .collect();
+        let runtime = tokio::runtime::Builder::new_current_thread().build();
+        let page = runtime.unwrap().block_on(async {
+            let store = Store::memory();
+            store.create_bucket("files", None).unwrap();
+            for key in [
+                "a",
+                "b/1",
+                "b/2",
+                "b/c/3",
+                "bb",
+                "c/4",
+                "c/\u{10FFFF}x",
+                "d",
+            ] {
+                store.put("files", key, b"x").await.unwrap();
+            }
+            store.delete("files", "d").await.unwrap();
+            page(&store, "files", query).await.unwrap()
+        });
+        let keys = Vec::from_iter(page.objects.into_iter().map(|object| object.key));
         format!(
             "{} | {} | {}",
             keys.join(" "),
@@ -142,7 +148,7 @@ mod tests {
         );
         assert_eq!(
             render_page(&ListQuery {
-                after: Some("c/4"),
+                after: Some("c0"),
                 ..ListQuery::default()
             }),
             " |  | "

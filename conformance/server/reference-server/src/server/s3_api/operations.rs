@@ -44,7 +44,7 @@ impl Operations {
     }
 
     async fn page(&self, bucket: &str, query: ListQuery<'_>) -> S3Result<Page> {
-        Ok(page(self.store.list(bucket, query.prefix).await?, &query))
+        Ok(page(&self.store, bucket, &query).await?)
     }
 }
 

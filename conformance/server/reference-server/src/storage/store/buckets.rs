@@ -7,7 +7,6 @@ use std::time::SystemTime;
 
 use futures::TryStreamExt;
 use lookback_client::s3::S3Endpoint;
-use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::{ObjectMeta, ObjectStore};
 
@@ -15,7 +14,6 @@ use super::OpenError;
 use crate::storage::error::StoreError;
 use crate::storage::folder::{BucketFolder, FolderStore};
 use crate::storage::keys;
-use crate::storage::location::Location;
 
 /// Bucket metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,21 +52,18 @@ enum Root {
 }
 
 impl Buckets {
-    /// Opens the buckets at a location.
-    pub fn open(location: &Location) -> Result<Self, OpenError> {
-        let root = match location {
-            Location::Memory => Root::Objects(Arc::new(InMemory::new())),
-            Location::Folder(folder) => {
-                let open_error = |error: &dyn std::fmt::Display| {
-                    OpenError::Folder(folder.clone(), error.to_string())
-                };
-                std::fs::create_dir_all(folder).map_err(|error| open_error(&error))?;
-                let files = FolderStore(folder.canonicalize().map_err(|error| open_error(&error))?);
-                Root::Folder(Arc::new(files), folder.clone())
-            }
-            Location::Endpoint(url) => Root::Endpoint(S3Endpoint::new(url.clone())),
-        };
-        Ok(Self::new(root))
+    /// Keeps buckets as the subfolders of a folder, which is created if it is missing.
+    pub fn in_folder(folder: &Folder) -> Result<Self, OpenError> {
+        let open_error =
+            |error: std::io::Error| OpenError::Folder(folder.to_owned(), error.to_string());
+        std::fs::create_dir_all(folder).map_err(open_error)?;
+        let files = FolderStore(folder.canonicalize().map_err(open_error)?);
+        Ok(Self::new(Root::Folder(Arc::new(files), folder.to_owned())))
+    }
+
+    /// The buckets of an S3 endpoint.
+    pub fn at(endpoint: S3Endpoint) -> Self {
+        Self::new(Root::Endpoint(endpoint))
     }
 
     /// Keeps buckets as top-level folders of `objects`.
@@ -204,7 +199,6 @@ impl Buckets {
         bucket: &str,
         prefix: &str,
     ) -> Result<Vec<(String, ObjectMeta)>, StoreError> {
-        self.get(bucket)?;
         let root = match &self.root {
             Root::Objects(root) | Root::Folder(root, _) => root,
             Root::Endpoint(endpoint) => {
