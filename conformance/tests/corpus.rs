@@ -253,6 +253,36 @@ fn the_strength_of_every_clause_follows_from_its_sources() {
     }
 }
 
+/// The Rust files in a folder and below it.
+fn rust_files(folder: &Path) -> Vec<PathBuf> {
+    let paths = folder.read_dir().unwrap().map(|it| it.unwrap().path());
+    let files = paths.flat_map(|it| {
+        if it.is_dir() {
+            rust_files(&it)
+        } else {
+            vec![it]
+        }
+    });
+    files
+        .filter(|it| it.extension().is_some_and(|it| it == "rs"))
+        .collect()
+}
+
+#[test]
+fn the_model_rejects_requests_by_clauses_that_exist_and_are_not_about_wording() {
+    let mut cited = BTreeSet::new();
+    for file in rust_files(&root().join("../model")) {
+        let text = std::fs::read_to_string(file).unwrap();
+        let calls = text.split(".citing(\"").skip(1);
+        cited.extend(calls.map(|it| it.split('"').next().unwrap().to_owned()));
+    }
+    assert!(cited.contains("ITEM-055"), "{cited:?}");
+    for id in cited {
+        let clause = corpus().clauses.get(&id);
+        assert!(clause.is_some_and(|it| !it.is_wording), "{id}");
+    }
+}
+
 /// The first clause grades a case, so a broader clause in front would make one measurement strong in this case and weak in another.
 #[test]
 fn a_case_that_needs_a_single_measurement_is_graded_by_it() {

@@ -92,5 +92,5 @@ impl Backend for ModifiedBackend {
 
 pub fn response(status: u16, body: &Value) -> Answer {
     let body = body.to_string().into_bytes();
-    Answer { status, body }
+    Answer::new(status, body)
 }

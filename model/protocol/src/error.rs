@@ -172,6 +172,8 @@ pub struct ServiceError {
     pub item: Option<Box<Item>>,
     /// One reason per action of a cancelled transaction, in order; empty for every other error.
     pub cancellation_reasons: Vec<CancellationReason>,
+    /// The id of the clause by which the request is rejected, where the type of the error does not say it.
+    pub clause: Option<&'static str>,
 }
 
 impl ServiceError {
@@ -182,6 +184,16 @@ impl ServiceError {
             message: Some(message.into()),
             item: None,
             cancellation_reasons: Vec::new(),
+            clause: None,
+        }
+    }
+
+    /// Names the clause by which the request is rejected. A report cites it if a service accepts that request.
+    #[must_use]
+    pub fn citing(self, clause: &'static str) -> Self {
+        Self {
+            clause: Some(clause),
+            ..self
         }
     }
 

@@ -70,6 +70,6 @@ impl ExpressionKind {
 
     /// A ValidationException that starts with "Invalid" and the parameter's name.
     pub(crate) fn validation_error(self, text: impl std::fmt::Display) -> ServiceError {
-        ServiceError::validation(format!("Invalid {}: {text}", self.name()))
+        ServiceError::validation(format!("Invalid {}: {text}", self.name())).citing("ITEM-043")
     }
 }

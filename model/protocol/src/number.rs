@@ -57,7 +57,7 @@ pub enum NumberError {
 impl NumberError {
     /// Converts to DynamoDB's ValidationException.
     pub fn to_service_error(&self) -> ServiceError {
-        ServiceError::validation(self.to_string())
+        ServiceError::validation(self.to_string()).citing("ITEM-007")
     }
 }
 

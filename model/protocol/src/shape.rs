@@ -56,6 +56,6 @@ pub fn parse<T: DeserializeOwned>(shape: &'static Shape, body: &[u8]) -> Result<
         .map_err(mismatch::serialization_error)?;
     match report::message(shape, log, body) {
         None => Ok(request),
-        Some(message) => Err(ServiceError::validation(message)),
+        Some(message) => Err(ServiceError::validation(message).citing("VALIDATION-033")),
     }
 }

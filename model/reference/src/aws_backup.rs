@@ -218,6 +218,7 @@ impl Service {
         respond().map_or_else(Error::into_answer, |output| Answer {
             status: 200,
             body: output.to_string().into_bytes(),
+            clause: None,
         })
     }
 }

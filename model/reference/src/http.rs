@@ -30,9 +30,20 @@ pub struct Answer {
     pub status: u16,
     /// The body: JSON, or nothing (WIRE-014).
     pub body: Vec<u8>,
+    /// The [clause](ServiceError::clause) of an error. It is not sent.
+    pub clause: Option<&'static str>,
 }
 
 impl Answer {
+    /// A response that cites no clause.
+    pub fn new(status: u16, body: Vec<u8>) -> Self {
+        Self {
+            status,
+            body,
+            clause: None,
+        }
+    }
+
     /// Builds an error response.
     pub fn of_error(error: &ServiceError) -> Self {
         Self {
@@ -42,6 +53,7 @@ impl Answer {
                 ErrorCode::RequestEntityTooLargeException => Vec::new(),
                 _ => error_body(error),
             },
+            clause: error.clause,
         }
     }
 }
@@ -62,7 +74,7 @@ impl Service {
             return self.answer_aws_backup(now_us, caller, operation, body);
         }
         match self.respond(now_us, caller, target, body) {
-            Ok(body) => Answer { status: 200, body },
+            Ok(body) => Answer::new(200, body),
             Err(error) => Answer::of_error(&error),
         }
     }

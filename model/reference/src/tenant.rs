@@ -176,7 +176,8 @@ pub(crate) fn table_name<'a>(
         "{} validation error{plural} detected: {}",
         texts.len(),
         texts.join("; ")
-    )))
+    ))
+    .citing("VALIDATION-003"))
 }
 
 /// The constraints that an invalid table name violates (VALIDATION-003).

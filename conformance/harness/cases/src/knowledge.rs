@@ -30,8 +30,9 @@ pub use api::{is_number, subjects};
 pub use changes::{States, expect_nearest_state};
 pub use citation::{NeededCall, rule_of_files, rule_of_finding, rule_of_items, rule_of_shrunk};
 pub use differences::{
-    AnswerKind, DifferingRequest, MemberDeviation, rule_of_operation, rule_of_request,
-    ruling_of_error, ruling_of_member, ruling_of_message, ruling_of_outcomes, ruling_of_spelling,
+    AnswerKind, DifferingRequest, MemberDeviation, is_wrongly_valid, rule_of_operation,
+    rule_of_request, ruling_of_error, ruling_of_member, ruling_of_message, ruling_of_outcomes,
+    ruling_of_spelling,
 };
 pub(crate) use differences::{is_unknown_member, row_of_member};
 pub use doubts::{Proviso, is_allowed};

@@ -43,6 +43,13 @@ pub use steps::needs_movable_clock;
 pub const ENDPOINT_VARIABLE: &str = "DYNAMODB_ENDPOINT";
 /// The fixtures of `helpers.py` that are boto3 clients. The only other one is `prefix`, with which the names of resources begin.
 const CLIENT_FIXTURES: [&str; 4] = ["ddb", "other_account_ddb", "other_region_ddb", "s3"];
+/// The facts of a story that a test repeats, each with its heading there.
+const FACTS_OF_DOCSTRING: [(&str, &str); 4] = [
+    ("expected", "Expected"),
+    ("got", "Got"),
+    ("seen", "Seen"),
+    ("because", "The reference model says"),
+];
 
 /// `BackupArn` and `backup-arn` become `backup_arn`.
 pub fn snake_case(text: &str) -> String {
@@ -111,11 +118,14 @@ impl Reproduction {
     /// The text of its pytest file. `clause` is the id of the rule of DynamoDB in `corpus` that the service breaks. It is empty if only the
     /// reference model says what is right. `origin` says what has found the failure.
     pub fn pytest(&self, name: &str, corpus: &Corpus, clause: &str, origin: &str) -> String {
-        let failure = format!(
-            "Failure: {}.\nObserved: {}\nFound by {origin}.",
-            self.title(),
-            self.observation()
-        );
+        let story = self.story(None);
+        let mut failure = format!("Failure: {}.\n", story.title);
+        for (label, heading) in FACTS_OF_DOCSTRING {
+            if let Some(text) = story.fact_of(label) {
+                failure += &format!("{heading}: {}\n", self.repeatable(text));
+            }
+        }
+        failure += &format!("Found by {origin}.");
         let mut paragraphs = vec![self.justification(corpus, clause), failure];
         paragraphs.extend(self.caveats());
         let body = body(&self.test, Some(self.finding()));

@@ -5,10 +5,11 @@
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Clause;
-use lookback_cases::finding::{Finding, Insight, mask_volatile};
+use lookback_cases::finding::{Finding, Insight, Wanted, mask_volatile};
 use lookback_cases::program::Program;
 use lookback_cases::words;
 use lookback_client::shortened;
+use lookback_protocol::error::ErrorCode;
 use lookback_protocol::wire::Operation::{self, DescribeExport, DescribeTable, Scan};
 use lookback_reporting::story::{Story, plain};
 use serde_json::Value;
@@ -186,7 +187,11 @@ impl Reproduction {
     pub fn story(&self, clause: Option<&Clause>) -> Story {
         let mut story = lookback_cases::story::of(self.finding());
         story.title = self.title();
-        if let Some(message) = self.missed_rejection() {
+        // The message of a failed condition adds nothing to the name of its error.
+        let is_failed_condition =
+            |it: &String| it == ErrorCode::ConditionalCheckFailedException.name();
+        let is_obvious = matches!(&self.finding().wanted, Wanted::Error(it) if it.iter().all(is_failed_condition));
+        if let Some(message) = self.missed_rejection().filter(|_| !is_obvious) {
             story.fact("because", &plain::names(message));
         }
         story.fact("rule", &clause.map(Clause::citation).unwrap_or_default());
@@ -248,12 +253,15 @@ impl Reproduction {
         for part in &mut parts {
             *part = shortened(part, OBSERVATION_CHARS_MAX);
         }
-        let text = parts.join("; ");
-        // Error messages contain names that are unique to this run. Mask them, so that every run writes the same file.
+        self.repeatable(&parts.join("; "))
+    }
+
+    /// Error messages contain names that are unique to this run. This masks them, so that every run writes the same file.
+    pub(crate) fn repeatable(&self, text: &str) -> String {
         if self.finding().got.is_error() || self.failure.job_failure().is_some() {
-            return mask_volatile(&text);
+            return mask_volatile(text);
         }
-        text
+        text.to_owned()
     }
 
     /// Up to three parts: how the response differs from the expected one, the runner's explanation of that (its *insight*, such as what the

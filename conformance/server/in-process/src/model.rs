@@ -138,6 +138,7 @@ impl Model {
             body: answer.body,
             latency: started.elapsed(),
             is_within_rate: false,
+            clause: answer.clause,
         }
     }
 }

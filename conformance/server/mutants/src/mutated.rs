@@ -84,7 +84,7 @@ impl Mutated {
             Value::Null => Vec::new(),
             body => body.to_string().into_bytes(),
         };
-        Answer { status, body }
+        Answer::new(status, body)
     }
 
     /// The edits that the caller has to apply to its buckets before it passes the last response on.

@@ -56,6 +56,7 @@ fn error_of(reply: &Reply) -> ServiceError {
         message: Some(reply.message().to_owned()).filter(|it| !it.is_empty()),
         item: item_of(&reply.body).map(Box::new),
         cancellation_reasons: reasons.collect(),
+        clause: None,
     }
 }
 

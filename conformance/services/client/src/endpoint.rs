@@ -210,6 +210,7 @@ impl Endpoint {
             body: answer.body,
             latency: started.elapsed(),
             is_within_rate: call.is_some_and(|it| it.end(self.clock.is_some())),
+            clause: None,
         };
         Ok(match rest {
             Some(_) => aws_backup::from_response(raw),

@@ -214,6 +214,8 @@ pub struct RawAnswer {
     pub latency: Duration,
     /// Whether the times of all calls to this service prove that this one was within the documented rate of its operation.
     pub is_within_rate: bool,
+    /// The clause by which the reference model has rejected the request. Only a model in this process gives one.
+    pub clause: Option<&'static str>,
 }
 
 /// Why a request got no usable response. A test case never counts this as behaviour of the service.

@@ -80,13 +80,15 @@ impl OperandError {
         match (self, notation) {
             (Self::Type, Notation::Expression) => ServiceError::validation(
                 "An operand in the update expression has an incorrect data type",
-            ),
+            )
+            .citing("ITEM-060"),
             (Self::Type, Notation::Legacy) => {
-                ServiceError::validation("Type mismatch for attribute to update")
+                ServiceError::validation("Type mismatch for attribute to update").citing("ITEM-060")
             }
             (Self::Absent, _) => ServiceError::validation(
                 "The provided expression refers to an attribute that does not exist in the item",
-            ),
+            )
+            .citing("ITEM-060"),
             (Self::Number(error), _) => error.into(),
         }
     }
@@ -186,6 +188,7 @@ fn apply_write(item: &mut Item, path: &Path<'_>, write: Write) -> Result<(), Ser
         ServiceError::validation(
             "The document path provided in the update expression is invalid for update",
         )
+        .citing("ITEM-060")
     })?;
     match (target, write) {
         (Target::Map(map, name), Write::Put(value)) => match map.get_mut(name) {

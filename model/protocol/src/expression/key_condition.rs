@@ -209,5 +209,7 @@ fn invalid_condition(text: impl std::fmt::Display) -> ServiceError {
 }
 
 fn validation_error(text: &str) -> ServiceError {
-    ExpressionKind::KeyCondition.validation_error(text)
+    ExpressionKind::KeyCondition
+        .validation_error(text)
+        .citing("ITEM-054")
 }

@@ -160,6 +160,11 @@ impl<'a, 'p> Parser<'a, 'p> {
         self.record_service_error(class, error);
     }
 
+    fn record_undefined(&mut self, class: ErrorClass, text: impl std::fmt::Display) {
+        let error = self.kind.validation_error(text).citing("ITEM-056");
+        self.record_service_error(class, error);
+    }
+
     pub(super) fn record_service_error(&mut self, class: ErrorClass, error: ServiceError) {
         if self
             .recorded_error
@@ -196,7 +201,7 @@ impl<'a, 'p> Parser<'a, 'p> {
                 ExpressionKind::KeyCondition => ErrorClass::Operands,
                 _ => ErrorClass::Undefined,
             };
-            self.record_error(
+            self.record_undefined(
                 class,
                 format_args!(
                     "An expression attribute value used in expression is not defined; attribute value: {reference}"
@@ -252,7 +257,7 @@ impl<'a, 'p> Parser<'a, 'p> {
             TokenKind::NameReference => {
                 let name = self.placeholders.name(word);
                 if name.is_none() {
-                    self.record_error(
+                    self.record_undefined(
                         ErrorClass::Undefined,
                         format_args!(
                             "An expression attribute name used in the document path is not defined; \

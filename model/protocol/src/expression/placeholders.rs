@@ -66,12 +66,14 @@ impl<'a> Placeholders<'a> {
         if names.is_some() {
             return Err(ServiceError::validation(
                 "ExpressionAttributeNames can only be specified when using expressions",
-            ));
+            )
+            .citing("ITEM-056"));
         }
         if values.is_some() {
             return Err(ServiceError::validation(
                 "ExpressionAttributeValues can only be specified when using expressions",
-            ));
+            )
+            .citing("ITEM-056"));
         }
         Ok(())
     }
@@ -122,9 +124,9 @@ fn check_keys<V>(
 ) -> Result<(), ServiceError> {
     let Some(map) = map else { return Ok(()) };
     if map.is_empty() {
-        return Err(ServiceError::validation(format!(
-            "{parameter} must not be empty"
-        )));
+        return Err(
+            ServiceError::validation(format!("{parameter} must not be empty")).citing("API-005"),
+        );
     }
     let is_well_formed = |key: &str| {
         key.strip_prefix(sigil).is_some_and(|rest| {
@@ -142,10 +144,10 @@ fn check_keys<V>(
         Some(key) if is_too_long(key) => Err(ServiceError::validation(format!(
             "{parameter} contains invalid key: The expression attribute map contains a key that is too long; size of key: {}",
             key.len()
-        ))),
+        )).citing("API-005")),
         Some(key) => Err(ServiceError::validation(format!(
             "{parameter} contains invalid key: Syntax error; key: \"{key}\""
-        ))),
+        )).citing("API-005")),
         None => Ok(()),
     }
 }
@@ -155,7 +157,8 @@ fn check_not_empty(names: Option<&BTreeMap<String, String>>) -> Result<(), Servi
     match names.and_then(|names| names.iter().find(|(_, name)| name.is_empty())) {
         Some((key, _)) => Err(ServiceError::validation(format!(
             "ExpressionAttributeNames contains invalid value: Empty attribute name for key {key}"
-        ))),
+        ))
+        .citing("ITEM-057")),
         None => Ok(()),
     }
 }
@@ -178,5 +181,6 @@ fn check_used<V>(
     Err(ServiceError::validation(format!(
         "{prefix}Value provided in {parameter} unused in expressions: keys: {{{}}}",
         unused.join(", ")
-    )))
+    ))
+    .citing("ITEM-056"))
 }

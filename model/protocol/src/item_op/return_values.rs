@@ -46,9 +46,10 @@ impl ReturnValues {
     pub fn check_put_or_delete(self) -> Result<(), ServiceError> {
         match self {
             Self::None | Self::AllOld => Ok(()),
-            _ => Err(ServiceError::validation(
-                "ReturnValues can only be ALL_OLD or NONE",
-            )),
+            _ => Err(
+                ServiceError::validation("ReturnValues can only be ALL_OLD or NONE")
+                    .citing("API-001"),
+            ),
         }
     }
 

@@ -60,7 +60,7 @@ impl ItemRules {
         }
         check_nesting(item)?;
         if item_size_bytes(item) > ITEM_SIZE_BYTES_MAX {
-            return Err(ServiceError::validation(TOO_LARGE));
+            return Err(ServiceError::validation(TOO_LARGE).citing("ITEM-006"));
         }
         Ok(key)
     }
@@ -92,7 +92,7 @@ impl ItemRules {
                 && let Some(kind) = empty_key_value(value)
                 && is_key(action.path.root)
             {
-                return Err(ServiceError::validation(index_key_made_empty(kind)));
+                return Err(ServiceError::validation(index_key_made_empty(kind)).citing("ITEM-058"));
             }
         }
         Ok(())
@@ -108,7 +108,8 @@ impl ItemRules {
                 return Err(ServiceError::invalid_parameter(format_args!(
                     "Cannot update attribute {}. This attribute is part of the key",
                     attribute.name
-                )));
+                ))
+                .citing("ITEM-015"));
             }
         }
         for index in &self.indexes {
@@ -123,7 +124,7 @@ impl ItemRules {
                             "Key attributes must be scalars; list random access '[]' and map lookup '.' are not \
                              allowed: IndexKey: {}",
                             attribute.name
-                        )));
+                        )).citing("ITEM-058"));
                     }
                     if let Some(kind) = action.change.written_type()
                         && kind != attribute.kind.name()
@@ -158,11 +159,12 @@ impl ItemRules {
                 IndexKeyProblem::Size { bytes_max } => {
                     return Err(index_key_too_long(index, attribute, value, bytes_max));
                 }
-            }));
+            })
+            .citing("ITEM-058"));
         }
         check_nesting(item)?;
         if item_size_bytes(item) > ITEM_SIZE_BYTES_MAX {
-            return Err(ServiceError::validation(UPDATED_TOO_LARGE));
+            return Err(ServiceError::validation(UPDATED_TOO_LARGE).citing("ITEM-006"));
         }
         Ok(())
     }
@@ -221,7 +223,7 @@ fn index_key_too_long(
         attribute.name,
         value.size_bytes(),
         index.name
-    ))
+    )).citing("ITEM-058")
 }
 
 fn index_type_mismatch(
@@ -235,6 +237,7 @@ fn index_type_mismatch(
         attribute.kind.name(),
         index.name
     ))
+    .citing("ITEM-058")
 }
 
 fn check_nesting(item: &Item) -> Result<(), ServiceError> {
@@ -244,7 +247,7 @@ fn check_nesting(item: &Item) -> Result<(), ServiceError> {
     {
         return Ok(());
     }
-    Err(ServiceError::validation(NESTED_TOO_DEEP))
+    Err(ServiceError::validation(NESTED_TOO_DEEP).citing("ITEM-009"))
 }
 
 /// Whether the value has at most this many levels, itself being the first.

@@ -38,7 +38,7 @@ pub fn validate_keys(
 /// The expression exceeds the item size limit (ITEM-006).
 pub fn check_expression_size(update: &Update<'_>) -> Result<(), ServiceError> {
     if update_size_bytes(update) > ITEM_SIZE_BYTES_MAX {
-        return Err(ServiceError::validation(UPDATED_TOO_LARGE));
+        return Err(ServiceError::validation(UPDATED_TOO_LARGE).citing("ITEM-006"));
     }
     Ok(())
 }

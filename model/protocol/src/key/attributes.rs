@@ -116,8 +116,10 @@ impl<'a> KeyAttributes<'a> {
 
     /// Encodes attributes whose presence and types were checked. All but the last range attribute delimit themselves.
     pub(super) fn encode(self, item: &Item) -> Result<Key, ServiceError> {
-        let schema_mismatch =
-            || ServiceError::validation("The provided key element does not match the schema");
+        let schema_mismatch = || {
+            ServiceError::validation("The provided key element does not match the schema")
+                .citing("ITEM-005")
+        };
         let values = self
             .iter()
             .filter_map(|attribute| item.get(&attribute.name));
@@ -130,7 +132,8 @@ impl<'a> KeyAttributes<'a> {
             if hash.size_bytes() > HASH_KEY_BYTES_MAX {
                 return Err(ServiceError::invalid_parameter(
                     "Size of hashkey has exceeded the maximum size limit of2048 bytes",
-                ));
+                )
+                .citing("ITEM-002"));
             }
             encode_hash(hash, &mut key).ok_or_else(schema_mismatch)?;
         }
@@ -140,7 +143,8 @@ impl<'a> KeyAttributes<'a> {
             if range.size_bytes() > RANGE_KEY_BYTES_MAX {
                 return Err(ServiceError::invalid_parameter(
                     "Aggregated size of all range keys has exceeded the size limit of 1024 bytes",
-                ));
+                )
+                .citing("ITEM-002"));
             }
             let encode = if index + 1 == self.range.len() {
                 encode_range
@@ -159,7 +163,7 @@ pub fn empty_index_key(kind: &str, index: &str, attribute: &str) -> ServiceError
         "One or more parameter values are not valid. A value specified for a secondary index key is not supported. \
          The AttributeValue for a key attribute cannot contain an empty {kind} value. IndexName: {index}, IndexKey: \
          {attribute}"
-    ))
+    )).citing("ITEM-058")
 }
 
 fn check_not_empty(name: &str, value: &AttributeValue) -> Result<(), ServiceError> {
@@ -167,7 +171,7 @@ fn check_not_empty(name: &str, value: &AttributeValue) -> Result<(), ServiceErro
         Some(kind) => Err(ServiceError::validation(format!(
             "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain \
              an empty {kind} value. Key: {name}"
-        ))),
+        )).citing("ITEM-002")),
         None => Ok(()),
     }
 }

@@ -199,6 +199,7 @@ type Encode = fn(&AttributeValue, &mut Vec<u8>) -> Option<()>;
 /// The error for a key condition value whose type differs from the schema.
 pub(crate) fn type_mismatch() -> ServiceError {
     ServiceError::invalid_parameter("Condition parameter type does not match schema type")
+        .citing("ITEM-054")
 }
 
 fn immediate_successor(key: &[u8]) -> Vec<u8> {

@@ -54,14 +54,16 @@ impl KeySchema {
             let Some(value) = item.get(name) else {
                 return Err(ServiceError::invalid_parameter(format_args!(
                     "Missing the key {name} in the item"
-                )));
+                ))
+                .citing("ITEM-004"));
             };
             if !attribute.kind.accepts(value) {
                 return Err(ServiceError::invalid_parameter(format_args!(
                     "Type mismatch for key {name} expected: {} actual: {}",
                     attribute.kind.name(),
                     value.descriptor()
-                )));
+                ))
+                .citing("ITEM-004"));
             }
         }
         self.as_attributes().encode(item)
@@ -79,7 +81,8 @@ impl KeySchema {
         if key.len() != self.attributes().count() || !self.attributes().all(has_key_type) {
             return Err(ServiceError::validation(
                 "The provided key element does not match the schema",
-            ));
+            )
+            .citing("ITEM-005"));
         }
         self.as_attributes().encode(key)
     }

@@ -57,12 +57,13 @@ fn convert_attributes(item: WireItem, level: usize) -> Result<Attributes, Servic
 /// also inside nested maps.
 pub(crate) fn check_name(name: &str) -> Result<(), ServiceError> {
     if name.is_empty() {
-        return Err(ServiceError::validation("Empty attribute name"));
+        return Err(ServiceError::validation("Empty attribute name").citing("ITEM-057"));
     }
     if name.len() > NAME_BYTES_MAX {
         return Err(ServiceError::validation(
             "Attribute name is too large, must be less than 65536 bytes",
-        ));
+        )
+        .citing("ITEM-057"));
     }
     Ok(())
 }
@@ -70,7 +71,7 @@ pub(crate) fn check_name(name: &str) -> Result<(), ServiceError> {
 /// `level` is the nesting depth, which is 1 for a top-level attribute.
 fn convert_value(wire: WireValue, level: usize) -> Result<AttributeValue, ServiceError> {
     if level > NESTING_LEVELS_MAX {
-        return Err(ServiceError::validation(NESTED_TOO_DEEP));
+        return Err(ServiceError::validation(NESTED_TOO_DEEP).citing("ITEM-009"));
     }
     Ok(match wire {
         WireValue::S(text) => AttributeValue::S(text),
@@ -91,59 +92,62 @@ fn convert_value(wire: WireValue, level: usize) -> Result<AttributeValue, Servic
         WireValue::Null(false) => {
             return Err(ServiceError::invalid_parameter(
                 "Null attribute value types must have the value of true",
-            ));
+            )
+            .citing("ITEM-001"));
         }
         WireValue::Empty => {
             return Err(ServiceError::validation(
                 "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes",
-            ));
+            ).citing("ITEM-001"));
         }
         WireValue::Several => {
             return Err(ServiceError::validation(
                 "Supplied AttributeValue has more than one datatypes set, must contain exactly one of the \
                  supported datatypes",
-            ));
+            ).citing("ITEM-001"));
         }
     })
 }
 
 fn string_set(list: Vec<String>) -> Result<BTreeSet<String>, ServiceError> {
     if list.is_empty() {
-        return Err(ServiceError::invalid_parameter(
-            "An string set  may not be empty",
-        ));
+        return Err(
+            ServiceError::invalid_parameter("An string set  may not be empty").citing("ITEM-008"),
+        );
     }
     let distinct: BTreeSet<&String> = list.iter().collect();
     if distinct.len() < list.len() {
         return Err(ServiceError::invalid_parameter(format_args!(
             "Input collection [{}] contains duplicates.",
             join_quoted(&list, ", ")
-        )));
+        ))
+        .citing("ITEM-008"));
     }
     Ok(list.into_iter().collect())
 }
 
 fn number_set(list: &[String]) -> Result<BTreeSet<Number>, ServiceError> {
     if list.is_empty() {
-        return Err(ServiceError::invalid_parameter(
-            "An number set  may not be empty",
-        ));
+        return Err(
+            ServiceError::invalid_parameter("An number set  may not be empty").citing("ITEM-008"),
+        );
     }
     let numbers = list.iter().map(|text| Number::parse(text));
     let numbers = numbers.collect::<Result<BTreeSet<_>, _>>()?;
     if numbers.len() < list.len() {
-        return Err(ServiceError::invalid_parameter(
-            "Input collection contains duplicates.",
-        ));
+        return Err(
+            ServiceError::invalid_parameter("Input collection contains duplicates.")
+                .citing("ITEM-008"),
+        );
     }
     Ok(numbers)
 }
 
 fn binary_set(list: Vec<Vec<u8>>) -> Result<BTreeSet<Vec<u8>>, ServiceError> {
     if list.is_empty() {
-        return Err(ServiceError::invalid_parameter(
-            "Binary sets should not be empty",
-        ));
+        return Err(
+            ServiceError::invalid_parameter("Binary sets should not be empty").citing("ITEM-008"),
+        );
     }
     let mut distinct = BTreeSet::new();
     for bytes in list {
@@ -155,7 +159,8 @@ fn binary_set(list: Vec<Vec<u8>>) -> Result<BTreeSet<Vec<u8>>, ServiceError> {
             return Err(ServiceError::invalid_parameter(format_args!(
                 "Input collection [{}]of type BS contains duplicates.",
                 join_quoted(&texts, ",")
-            )));
+            ))
+            .citing("ITEM-008"));
         }
         distinct.insert(bytes);
     }

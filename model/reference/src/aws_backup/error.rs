@@ -81,6 +81,7 @@ impl Error {
         Answer {
             status: if self.name == ACCESS_DENIED { 403 } else { 400 },
             body: body.to_string().into_bytes(),
+            clause: None,
         }
     }
 }

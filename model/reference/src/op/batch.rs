@@ -44,7 +44,7 @@ fn too_many_items_error(operation: &str) -> ServiceError {
 }
 
 fn duplicate_keys_error() -> ServiceError {
-    ServiceError::validation("Provided list of item keys contains duplicates")
+    ServiceError::validation("Provided list of item keys contains duplicates").citing("ITEM-061")
 }
 
 pub(crate) fn batch_write_item(
@@ -273,7 +273,7 @@ fn parse_write_request(request: WriteRequest) -> Result<(bool, Item), ServiceErr
         (Some(put), None) => {
             let item = item_from_wire(put.item)?;
             if item_size_bytes(&item) > ITEM_SIZE_BYTES_MAX {
-                return Err(ServiceError::validation(TOO_LARGE));
+                return Err(ServiceError::validation(TOO_LARGE).citing("ITEM-006"));
             }
             Ok((true, item))
         }
@@ -281,7 +281,7 @@ fn parse_write_request(request: WriteRequest) -> Result<(bool, Item), ServiceErr
         _ => Err(ServiceError::validation(
             // DynamoDB uses this misleading message here (record 10.27).
             "Supplied AttributeValue has more than one datatypes set, must contain exactly one of the supported datatypes",
-        )),
+        ).citing("ITEM-016")),
     }
 }
 

@@ -45,7 +45,8 @@ impl Cursor {
             }
             keys.refuse_empty(&item)?;
         }
-        let invalid = || ServiceError::validation("The provided starting key is invalid");
+        let invalid =
+            || ServiceError::validation("The provided starting key is invalid").citing("ITEM-055");
         let table_schema = &source.definition.schema;
         let key = table_schema
             .key_of_argument(&table_schema.key_attributes(&item))

@@ -61,7 +61,7 @@ impl TargetTable {
                 "1 validation error detected: Value '{table}' at 'transactItems.{}.member.{action}.tableName' failed to \
                  satisfy constraint: Invalid AWS region",
                 position + 1
-            )));
+            )).citing("VALIDATION-030"));
         }
         Self::find(service, call, table)
     }
@@ -99,7 +99,7 @@ impl TargetTable {
         }
         if item_size_bytes(item) + local_entries_size_bytes(definition, item) > ITEM_SIZE_BYTES_MAX
         {
-            return Err(ServiceError::validation(message));
+            return Err(ServiceError::validation(message).citing("ITEM-006"));
         }
         Ok(())
     }

@@ -41,17 +41,20 @@ impl<'a> TableOrIndex<'a> {
         let Some(index) = definition.index(name) else {
             return Err(ServiceError::validation(format!(
                 "The table does not have the specified index: {name}"
-            )));
+            ))
+            .citing("API-011"));
         };
         if definition.is_backfilling(name, now_us) {
             return Err(ServiceError::validation(format!(
                 "Cannot read from backfilling global secondary index: {name}"
-            )));
+            ))
+            .citing("TABLE-011"));
         }
         if consistent && definition.is_global(name) {
             return Err(ServiceError::validation(
                 "Consistent reads are not supported on global secondary indexes",
-            ));
+            )
+            .citing("ITEM-013"));
         }
         Ok(Self {
             definition,
@@ -113,9 +116,10 @@ impl<'a> Selection<'a> {
             parameter_name,
         } = requested;
         let rejected = |text: String| {
-            Err(ServiceError::validation(format!(
-                "1 validation error detected: {text}"
-            )))
+            Err(
+                ServiceError::validation(format!("1 validation error detected: {text}"))
+                    .citing("ITEM-053"),
+            )
         };
         let global_index = source
             .index
@@ -152,7 +156,7 @@ impl<'a> Selection<'a> {
                     "Select type ALL_ATTRIBUTES is not supported for global secondary index {} because its projection \
                      type is not ALL",
                     index.name
-                )));
+                )).citing("ITEM-053"));
             }
             let requested = projection.iter().flat_map(Projection::attributes);
             let missing: Vec<&str> = requested.filter(|name| !projected.contains(name)).collect();
@@ -161,7 +165,8 @@ impl<'a> Selection<'a> {
                     "Global secondary index {} does not project [{}]",
                     index.name,
                     missing.join(", ")
-                )));
+                ))
+                .citing("ITEM-053"));
             }
         }
         let selects_all = select == Some("ALL_ATTRIBUTES");

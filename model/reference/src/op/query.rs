@@ -59,7 +59,7 @@ pub(crate) fn query(
     if key_expression.is_none() && key_conditions.is_none() {
         return Err(ServiceError::validation(
             "Either the KeyConditions or KeyConditionExpression parameter must be specified in the request.",
-        ));
+        ).citing("ITEM-054"));
     }
     let filtering = FilteringInput {
         filter_expression: input.filter_expression.as_deref(),
@@ -103,7 +103,7 @@ pub(crate) fn query(
         return Err(ServiceError::validation(format!(
             "{parameter_name} can only contain non-primary key attributes: Primary key attribute: {}",
             attribute.name
-        )));
+        )).citing("ITEM-059"));
     }
     if let (Some(index), Some(filter)) = (source.index, &filter) {
         check_filter_is_projected(source, &index.name, filter)?;
@@ -157,7 +157,8 @@ fn check_filter_is_projected(
     Err(ServiceError::invalid_parameter(format_args!(
         "Secondary index {index} does not project one or more filter attributes: [{}]",
         missing.join(", ")
-    )))
+    ))
+    .citing("ITEM-059"))
 }
 
 /// The items of a range in either direction, from the cursor on.

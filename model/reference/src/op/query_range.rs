@@ -63,7 +63,7 @@ impl<'a> QueryRange<'a> {
         cursor: &Cursor,
         condition: &LeadingCondition,
     ) -> Result<(), ServiceError> {
-        let rejected = |text: &str| Err(ServiceError::validation(text));
+        let rejected = |text: &str| Err(ServiceError::validation(text).citing("ITEM-055"));
         let cannot_restart_message = "The query can return at most one row and cannot be restarted";
         let outside_range_message =
             "The provided starting key is outside query boundaries based on provided conditions";

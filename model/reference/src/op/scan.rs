@@ -158,7 +158,7 @@ fn validate_start_key(
         "The provided starting key is invalid: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with \
          correct Segment. TotalSegments: {} Segment: {}",
         segment.total, segment.number
-    )))
+    )).citing("ITEM-055"))
 }
 
 /// Segment and TotalSegments must be given together, and Segment must be the smaller (ITEM-021).
@@ -172,14 +172,14 @@ fn parse_segment(number: Option<i32>, total: Option<i32>) -> Result<Option<Segme
         // DynamoDB's current message omits the two numbers (record 15.24).
         (Some(_), Some(_)) => Err(ServiceError::validation(
             "The Segment parameter is zero-based and must be less than parameter TotalSegments",
-        )),
+        ).citing("ITEM-063")),
         (Some(_), None) => Err(ServiceError::validation(
             "The TotalSegments parameter is required but was not present in the request when Segment parameter is \
              present",
-        )),
+        ).citing("ITEM-063")),
         (None, Some(_)) => Err(ServiceError::validation(
             "The Segment parameter is required but was not present in the request when parameter TotalSegments is \
              present",
-        )),
+        ).citing("ITEM-063")),
     }
 }

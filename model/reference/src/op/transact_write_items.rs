@@ -80,7 +80,8 @@ pub(crate) fn transact_write_items(
     if size_bytes > TRANSACTION_BYTES_MAX {
         return Err(ServiceError::validation(format!(
             "Transaction payload size cannot exceed 4MB. Payload Size: {size_bytes}"
-        )));
+        ))
+        .citing("ITEM-018"));
     }
     if let Some(token) = &input.client_request_token {
         let tokens = &mut service.tenant(call.caller).transaction_tokens;
@@ -92,7 +93,7 @@ pub(crate) fn transact_write_items(
                 return Err(ServiceError::new(
                     ErrorCode::IdempotentParameterMismatchException,
                     "Specified idempotent token was used with different request parameters within the idempotency window",
-                ));
+                ).citing("ITEM-019"));
             }
         }
     }
@@ -209,6 +210,7 @@ fn execute(
 /// The error for two actions on the same item.
 pub(super) fn duplicate_item_error() -> ServiceError {
     ServiceError::validation("Transaction request cannot include multiple operations on one item")
+        .citing("ITEM-061")
 }
 
 /// Cancels the transaction because of one action, without evaluating the others (record 15.5).

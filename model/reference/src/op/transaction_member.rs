@@ -81,7 +81,7 @@ pub(super) fn parse_member(wire: TransactWriteItem) -> Result<Member, ServiceErr
             (None, Some(put), None, None) => {
                 let member = member!(put, put.item, Action::Put, put.condition_expression);
                 if item_size_bytes(&member.item) > ITEM_SIZE_BYTES_MAX {
-                    return Err(ServiceError::validation(TOO_LARGE));
+                    return Err(ServiceError::validation(TOO_LARGE).citing("ITEM-006"));
                 }
                 member
             }
@@ -104,12 +104,13 @@ pub(super) fn parse_member(wire: TransactWriteItem) -> Result<Member, ServiceErr
             (None, None, None, None) => {
                 return Err(ServiceError::validation(
                     "Invalid Request: TransactWriteRequest should contain Delete or Put or Update request",
-                ));
+                ).citing("ITEM-018"));
             }
             _ => {
                 return Err(ServiceError::validation(
                     "TransactItems can only contain one of Check, Put, Update or Delete",
-                ));
+                )
+                .citing("ITEM-018"));
             }
         },
     )

@@ -106,8 +106,7 @@ proptest! {
             let partition = format!("p{round}");
             aws.put("music", json!({"pk": "new", "sk": 100 + round, "genre": "g0"}));
             aws.put("music", json!({"pk": partition, "sk": round, "genre": "other"}));
-            let key = wire_item(json!({"pk": partition, "sk": round + 3}));
-            aws.ok("DeleteItem", json!({"TableName": "music", "Key": key}));
+            aws.delete("music", json!({"pk": partition, "sk": round + 3}));
             aws.advance_s(10);
             aws.service.check_invariants().unwrap();
         }

@@ -108,7 +108,9 @@ impl Discrepancy {
             headline: cause.heading(),
             events: cause.events(&difference.request),
             place: truncate(&format!("{} {}", cause.operation, difference.request)),
-            clause: cause.rule(&difference.request).map(str::to_owned),
+            clause: cause
+                .rule(&difference.request, difference.clause)
+                .map(str::to_owned),
             difference: Some(difference.clone()),
             ..Self::new(title, &difference.expected, &difference.found)
         };

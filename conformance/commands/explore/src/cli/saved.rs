@@ -67,7 +67,7 @@ impl Failures {
             });
         }
         for report in run.items.new_causes() {
-            let rule = report.cause.rule(report.first_request());
+            let rule = report.cause.rule(report.first_request(), report.clause);
             failures.all.push(FailingCause {
                 clause: rule.unwrap_or_default().to_owned(),
                 ..FailingCause::new(report.cause.to_string(), report.story())

@@ -208,6 +208,7 @@ mod tests {
             },
             is_flaky: false,
             first_step: None,
+            clause: None,
             judged: None,
             expected: String::new(),
             found: String::new(),

@@ -78,6 +78,14 @@ impl From<Result<Answer, Unreachable>> for CallOutcome {
 }
 
 impl CallOutcome {
+    /// The clause by which the reference model has rejected the call.
+    pub(crate) fn clause(&self) -> Option<&'static str> {
+        match self {
+            Self::Answer(answer) => answer.raw.clause,
+            Self::Pages(_) | Self::Nothing(_) => None,
+        }
+    }
+
     /// A successful read without its consumed capacity. Any other outcome stays as it is.
     pub(crate) fn without_capacity(self) -> Self {
         match self {

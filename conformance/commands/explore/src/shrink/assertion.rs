@@ -21,7 +21,7 @@ use lookback_cases::run::{CaseResult, Options, Verdict, judge_program, wait_for_
 use lookback_in_process::model::Model;
 use lookback_protocol::wire::Operation;
 use lookback_reproduce::{TrackedFailure, case_text, on_model};
-use lookback_traffic::program::ProgramStep;
+use lookback_traffic::program::{ProgramStep, Reading};
 use serde_json::{Value, json};
 
 use super::ShrunkItemProgram;
@@ -132,7 +132,9 @@ fn failure_of_checks(findings: &Findings, first_check: usize) -> Option<TrackedF
 
 /// The clause that a case for this difference cites.
 fn clause_of(difference: &DifferingStep) -> Option<&'static str> {
-    let rule = difference.cause.rule(&difference.request)?;
+    let rule = difference
+        .cause
+        .rule(&difference.request, difference.clause)?;
     // The rule is the id of either a clause (a stated rule of DynamoDB) or a recorded response of AWS. Only a clause is cited.
     knowledge::clause(rule).map(|_| rule)
 }
@@ -175,6 +177,9 @@ impl CaseSteps {
                 body: serde_json::from_str(&with_variables).ok()?,
             };
             checks.extend(checking_steps(shrunk, step, &response)?);
+            if let Some((check, clause)) = checks.last_mut().zip(outcome.clause()) {
+                check.set("clause", clause);
+            }
         }
         Some(Self { setup, checks })
     }
@@ -285,7 +290,17 @@ fn checking_steps(
         steps.extend(scan.counting_steps(is_consistent));
         return Some(steps);
     }
-    let mut check = request_step(step, cause);
+    let mut check = match response.error {
+        // There is no further page, and only a single call tells the shrinker why the model rejects it.
+        Some(_) => request_step(
+            &ProgramStep {
+                reading: Reading::Outcome,
+                ..step.clone()
+            },
+            cause,
+        ),
+        None => request_step(step, cause),
+    };
     let expectation = expectation(shrunk, &check, response)?;
 
     // Only the items of a response can lag behind a write.

@@ -67,6 +67,7 @@ fn response_of(expectation: &Value, status: u16, body: &Value) -> (StepKind, Vec
         latency: Default::default(),
         is_within_rate: false,
         body: body.to_string().into_bytes(),
+        clause: None,
     });
     let findings = response::findings(
         &serde_json::from_value(expectation.clone()).unwrap(),

@@ -139,6 +139,7 @@ impl Received {
             body: self.body.bytes().to_vec(),
             latency: Duration::from_millis(self.latency_ms),
             is_within_rate: false,
+            clause: None,
         }
     }
 }

@@ -318,7 +318,10 @@ impl<'f, 'c> Citation<'f, 'c> {
         if !WRITES.into_iter().any(|it| call.is(it)) {
             return None;
         }
-        match deciding_options(call.operation, call.request).last() {
+        let mut options = deciding_options(call.operation, call.request);
+        // The rule of that option is its grammar, which a write that was accepted has not broken.
+        options.retain(|it| it.path != "UpdateExpression");
+        match options.last() {
             Some(option) => Some(option.row.clause),
             None if call.is(Operation::PutItem) => None,
             None => rule_of_operation(call.operation),
@@ -361,6 +364,16 @@ impl<'f, 'c> Citation<'f, 'c> {
         if matches!(self.finding.step.kind, StepKind::Pages(_)) {
             let list = table::rows_of(Topic::Response, self.operation).first()?;
             pointer = format!("/{}{pointer}", list.path);
+        }
+        // The model returns no new item only if the update has made none.
+        let lacks_new_item = pointer == "/Attributes" && self.finding.wanted == Wanted::Absent;
+        if lacks_new_item
+            && self
+                .request
+                .get("ReturnValues")
+                .is_some_and(|it| it == "ALL_NEW")
+        {
+            return rule_of_operation(self.operation);
         }
         let row = row_at(self.operation, &pointer)?;
         let options = deciding_options(self.operation, &self.request);

@@ -181,7 +181,7 @@ pub(super) fn ruling_of_rows(
 }
 
 /// Whether the service has taken an invalid request for valid. So it has if it has evaluated the condition of that request.
-fn is_wrongly_valid(expected: AnswerKind<'_>, found: AnswerKind<'_>) -> bool {
+pub fn is_wrongly_valid(expected: AnswerKind<'_>, found: AnswerKind<'_>) -> bool {
     let failed_condition = AnswerKind::Rejected(ErrorCode::ConditionalCheckFailedException.name());
     expected == AnswerKind::Rejected(ErrorCode::ValidationException.name())
         && (found == AnswerKind::Accepted || found == failed_condition)

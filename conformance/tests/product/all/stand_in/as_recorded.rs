@@ -176,6 +176,7 @@ impl Hooks for AsRecorded {
                 body: body.to_string().into_bytes(),
                 latency: Default::default(),
                 is_within_rate: false,
+                clause: None,
             });
         }
         if call.input != input {

@@ -37,7 +37,7 @@ impl KeyTerms<'_> {
             return Err(ServiceError::validation(format!(
                 "The number of query conditions ({condition_count}) exceeds the number of key attributes defined in the schema \
                  ({key_attribute_count})"
-            )));
+            )).citing("ITEM-054"));
         }
         let hash: Vec<AttributeCondition> = key
             .hash
@@ -107,7 +107,8 @@ fn check_equalities(
     if let Some(names) = names_without_equality(key.hash, hash) {
         return Err(ServiceError::validation(format!(
             "HASH key attributes {names} must have equality conditions specified in the query"
-        )));
+        ))
+        .citing("ITEM-040"));
     }
     let last = range.iter().rposition(Option::is_some).unwrap_or_default();
     match (
@@ -118,7 +119,7 @@ fn check_equalities(
             "RANGE key attributes {names} must have equality conditions specified in the query because a condition is \
              present on key attribute {}",
             last.name
-        ))),
+        )).citing("ITEM-040")),
         _ => Ok(()),
     }
 }
@@ -134,9 +135,7 @@ fn hash_value(
     check_types(attribute, &condition)?;
     match condition {
         RangeCondition::Equal(value) => Ok(value),
-        _ => Err(ServiceError::validation(
-            "Query key condition not supported",
-        )),
+        _ => Err(ServiceError::validation("Query key condition not supported").citing("ITEM-054")),
     }
 }
 
@@ -170,17 +169,19 @@ fn check_not_empty(
             "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain \
              an empty {kind} value. Key: {}",
             attribute.name
-        ))),
+        )).citing("ITEM-002")),
         None => Ok(()),
     }
 }
 
 fn missing_key_error(name: &str) -> ServiceError {
     ServiceError::validation(format!("Query condition missed key schema element: {name}"))
+        .citing("ITEM-054")
 }
 
 fn not_indexable() -> ServiceError {
     ServiceError::invalid_parameter(
         "Attempted conditional constraint is not an indexable operation",
     )
+    .citing("ITEM-054")
 }

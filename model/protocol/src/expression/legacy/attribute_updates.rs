@@ -66,13 +66,15 @@ impl LegacyChange {
             Err(ServiceError::invalid_parameter(format_args!(
                 "{action} is not supported for the type {}",
                 value.descriptor()
-            )))
+            ))
+            .citing("API-007"))
         };
         match (wire.action.as_deref().unwrap_or("PUT"), value) {
             ("DELETE", None) => Ok(Self::Delete),
             (_, None) => Err(ServiceError::invalid_parameter(
                 "Only DELETE action is allowed when no attribute value is specified",
-            )),
+            )
+            .citing("API-007")),
             ("DELETE", Some(value @ (Ss(_) | Ns(_) | Bs(_)))) => Ok(Self::DeleteMembers(value)),
             ("DELETE", Some(value)) => unsupported("DELETE action with value", &value),
             ("ADD", Some(value @ (N(_) | Ss(_) | Ns(_) | Bs(_) | L(_)))) => Ok(Self::Add(value)),

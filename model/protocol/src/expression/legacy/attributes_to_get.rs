@@ -10,7 +10,7 @@ use crate::expression::Projection;
 pub fn attributes_to_get(names: Option<&[String]>) -> Result<Option<Projection<'_>>, ServiceError> {
     let Some(names) = names else { return Ok(None) };
     if names.iter().any(String::is_empty) {
-        return Err(ServiceError::validation("Empty attribute name"));
+        return Err(ServiceError::validation("Empty attribute name").citing("ITEM-057"));
     }
     let mut sorted: Vec<&str> = names.iter().map(String::as_str).collect();
     sorted.sort_unstable();
@@ -21,7 +21,8 @@ pub fn attributes_to_get(names: Option<&[String]>) -> Result<Option<Projection<'
     match duplicate {
         Some(name) => Err(ServiceError::invalid_parameter(format_args!(
             "Duplicate value in attribute name: {name}"
-        ))),
+        ))
+        .citing("ITEM-062")),
         None => Ok(Some(Projection::of_attributes(sorted))),
     }
 }

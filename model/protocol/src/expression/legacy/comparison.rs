@@ -77,7 +77,7 @@ impl Comparison {
         if backwards {
             return Err(ServiceError::invalid_parameter(
                 "The BETWEEN condition was provided a range where the lower bound is greater than the upper bound",
-            ));
+            ).citing("ITEM-051"));
         }
         Ok(Self::Between(lower, upper))
     }
@@ -135,6 +135,7 @@ fn wrong_count(operator: &str) -> ServiceError {
     ServiceError::invalid_parameter(format_args!(
         "Invalid number of argument(s) for the {operator} ComparisonOperator"
     ))
+    .citing("ITEM-051")
 }
 
 /// Checks that all values have one type, which the operator supports.
@@ -145,7 +146,8 @@ fn check_types(operator: &str, values: &[AttributeValue]) -> Result<(), ServiceE
     if values.iter().any(|value| value.descriptor() != kind) {
         return Err(ServiceError::invalid_parameter(
             "AttributeValues inside AttributeValueList must be of same type",
-        ));
+        )
+        .citing("ITEM-051"));
     }
     let is_supported = match operator {
         "EQ" | "NE" => true,
@@ -158,5 +160,6 @@ fn check_types(operator: &str, values: &[AttributeValue]) -> Result<(), ServiceE
     }
     Err(ServiceError::invalid_parameter(format_args!(
         "ComparisonOperator {operator} is not valid for {kind} AttributeValue type"
-    )))
+    ))
+    .citing("ITEM-051"))
 }

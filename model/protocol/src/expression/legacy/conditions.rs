@@ -86,10 +86,12 @@ fn check_operator(operator: Option<&str>, conditions: usize) -> Result<(), Servi
     match (operator, conditions) {
         (Some(_), 0) => Err(ServiceError::validation(
             "ConditionalOperator cannot be used without Filter or Expected",
-        )),
+        )
+        .citing("ITEM-052")),
         (Some(_), 1) => Err(ServiceError::validation(
             "ConditionalOperator can only be used when Filter or Expected has two or more elements",
-        )),
+        )
+        .citing("ITEM-052")),
         _ => Ok(()),
     }
 }
@@ -100,9 +102,10 @@ fn expected_comparison(
     wire: ExpectedAttributeValue,
 ) -> Result<Comparison, ServiceError> {
     let validation_error = |text: String| {
-        Err(ServiceError::invalid_parameter(format_args!(
-            "{text} for Attribute: {name}"
-        )))
+        Err(
+            ServiceError::invalid_parameter(format_args!("{text} for Attribute: {name}"))
+                .citing("ITEM-051"),
+        )
     };
     let ExpectedAttributeValue {
         value,

@@ -28,5 +28,5 @@ pub fn check_not_mixed(
          {{{}}} Expression parameters: {{{}}}",
         present_names(legacy),
         present_names(expressions)
-    )))
+    )).citing("ITEM-050"))
 }

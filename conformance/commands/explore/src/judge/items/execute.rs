@@ -52,6 +52,8 @@ pub struct DifferingStep {
     pub expected: String,
     /// The response of the target.
     pub found: String,
+    /// The clause by which the reference model has rejected the request.
+    pub clause: Option<&'static str>,
 }
 
 /// One wrong part of a response, such as a single attribute. When a changed build of the target is compared with its baseline, that is done
@@ -415,6 +417,7 @@ impl Comparison<'_> {
             cause,
             expected: exchange.target.unnamed(&exchange.expected.shown()),
             found: exchange.target.unnamed(&exchange.found.shown()),
+            clause: exchange.expected.clause(),
         });
     }
 
@@ -460,6 +463,7 @@ impl Comparison<'_> {
                 cause,
                 expected: part.expected,
                 found: part.found,
+                clause: None,
             };
             let wrong_part = DifferingPart {
                 difference,

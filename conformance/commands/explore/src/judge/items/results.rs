@@ -176,6 +176,9 @@ pub struct CauseReport {
     /// The index of that request in its program. No file keeps it.
     #[serde(skip)]
     pub first_step: Option<usize>,
+    /// See [`DifferingStep::clause`].
+    #[serde(skip)]
+    pub clause: Option<&'static str>,
 }
 
 /// The description of a run.
@@ -207,6 +210,7 @@ impl ItemReport {
                 is_flaky: result.flaky.contains(&cause),
                 cause,
                 first_step: Some(occurrences.first.step),
+                clause: occurrences.first.clause,
                 judged: classification,
                 expected: occurrences.first.expected,
                 found: occurrences.first.found,
@@ -316,6 +320,7 @@ impl CauseReport {
             cause: self.cause.clone(),
             expected: self.expected.clone(),
             found: self.found.clone(),
+            clause: self.clause,
         })
     }
 
@@ -331,6 +336,7 @@ impl CauseReport {
         Self {
             is_flaky: self.is_flaky,
             first_step: self.first_step.filter(|_| position == 0),
+            clause: self.clause,
             cause: self.cause.clone(),
             judged: classification,
             expected: expected.clone(),

@@ -48,8 +48,17 @@ impl ItemCause {
         self.ruling(request)?.excuse()
     }
 
-    /// The id of the clause or record that the service breaks, if the difference alone says which.
-    pub(crate) fn rule(&self, request: &str) -> Option<&'static str> {
+    /// The id of the clause or record that the service breaks, if the difference alone says which. `of_model` is the clause by which the
+    /// model has rejected the request.
+    pub(crate) fn rule(
+        &self,
+        request: &str,
+        of_model: Option<&'static str>,
+    ) -> Option<&'static str> {
+        let [expected, found] = [&self.expected, &self.found].map(|it| outcome_of_summary(it));
+        if of_model.is_some() && knowledge::is_wrongly_valid(expected, found) {
+            return of_model;
+        }
         let rule = self.ruling(request)?.rule()?;
         if self.tier() != Tier::Data {
             return Some(rule);
@@ -307,6 +316,25 @@ mod tests {
                 expected,
                 "{operation} {at}"
             );
+        }
+    }
+
+    #[test]
+    fn the_clause_of_the_model_is_cited_only_if_the_request_was_taken_for_valid() {
+        for (found, expected) in [
+            (ACCEPTED, "ITEM-055"),
+            ("ConditionalCheckFailedException: no", "ITEM-055"),
+            ("ResourceNotFoundException: no", "API-023"),
+        ] {
+            let cause = ItemCause {
+                operation: "Scan".to_owned(),
+                kind: DifferenceKind::Error,
+                at: String::new(),
+                expected: INVALID.to_owned(),
+                found: found.to_owned(),
+            };
+            let rule = cause.rule(r#"{"TableName":"${t}"}"#, Some("ITEM-055"));
+            assert_eq!(rule, Some(expected), "{found}");
         }
     }
 

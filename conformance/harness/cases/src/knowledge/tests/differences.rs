@@ -134,7 +134,7 @@ fn an_accepted_request_breaks_the_rule_of_its_fault() {
         assert_eq!(ruled("PutItem", put, INVALID, Accepted), expected);
     }
     for (request, expected) in [
-        (json!({ "Limit": 0 }), "VALIDATION-001"),
+        (json!({ "Limit": 0 }), "VALIDATION-033"),
         (
             json!({ "FilterExpression": "a = :none", "Limit": 1 }),
             "API-005",

@@ -87,6 +87,7 @@ pub(super) async fn execute(
     let answer = attempt.answer.unwrap_or(Answer {
         status: 200,
         body: Vec::new(),
+        clause: None,
     });
     let host = header_text(&parts.headers, &header::HOST);
     let body = match (endpoints::OPERATION == request.name(), host) {

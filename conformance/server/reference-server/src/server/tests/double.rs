@@ -69,11 +69,13 @@ impl Backend for Double {
         let answer = |status, body: serde_json::Value| Answer {
             status,
             body: body.to_string().into_bytes(),
+            clause: None,
         };
         match operation {
             Some("Empty") => Answer {
                 status: 200,
                 body: Vec::new(),
+                clause: None,
             },
             Some("Refuse") => answer(
                 400,
@@ -83,6 +85,7 @@ impl Backend for Double {
             Some("Nonsense") => Answer {
                 status: 7,
                 body: Vec::new(),
+                clause: None,
             },
             Some("Slow") => answer(200, json!({ "gate_opened": self.gate.wait() })),
             Some("Begin") => {

@@ -131,6 +131,7 @@ impl Backend for Unhurried {
         Answer {
             status: 200,
             body: body.to_string().into_bytes(),
+            clause: None,
         }
     }
 

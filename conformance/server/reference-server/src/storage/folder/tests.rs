@@ -6,7 +6,7 @@ use object_store::ObjectStoreExt as _;
 use object_store::local::LocalFileSystem;
 use tempfile::{TempDir, tempdir};
 
-use crate::storage::annotations::Annotations;
+use crate::storage::annotations::{Annotations, Kind};
 use crate::storage::{Location, Store, StoreError, keys};
 
 const KEYS_VALID_AS_PATHS: [&str; 7] = [
@@ -102,7 +102,8 @@ async fn a_folder_written_by_an_earlier_release_is_readable() {
     for key in KEYS_VALID_AS_PATHS {
         let path = keys::path(Some("files"), key);
         old_format_store.put(&path, key.into()).await.unwrap();
-        Annotations::saved_in(Some(folder.path().join(".lookback-etags"))).set(
+        Annotations::saved_in(Some(folder.path().to_owned())).set(
+            Kind::Etag,
             &old_format_store.head(&path).await.unwrap(),
             "parts-2".to_owned(),
             true,
