@@ -65,7 +65,7 @@ pub(crate) fn delete_table(
         return Err(ServiceError::validation(
             "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection \
              first.",
-        ));
+        ).citing("TABLE-014"));
     }
     quota_check?;
     let deletion = Deletion {

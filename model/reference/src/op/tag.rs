@@ -26,7 +26,7 @@ pub(crate) fn tag_resource(
 ) -> Result<NoMembers, ServiceError> {
     if input.tags.is_empty() {
         // TAG-006. No record has the message.
-        return Err(ServiceError::validation("Tags must hold at least one tag"));
+        return Err(ServiceError::validation("Tags must hold at least one tag").citing("TAG-006"));
     }
     let serial = service.next_serial();
     let visible_us = call.now_us + service.choices.tag_propagation_us(serial);
@@ -110,21 +110,24 @@ pub(crate) fn merge_and_validate_tags(
             if !text.chars().all(is_tag_character) {
                 return Err(ServiceError::validation(format!(
                     "The Tag {field} provided is invalid, {field}: {text}"
-                )));
+                ))
+                .citing("TAG-004"));
             }
         }
         if tag.key.to_ascii_lowercase().starts_with("aws:") {
             return Err(ServiceError::validation(format!(
                 "Tag Key cannot be prefixed with aws:, Key: {}",
                 tag.key
-            )));
+            ))
+            .citing("TAG-002"));
         }
         tags.insert(tag.key.clone(), tag.value.clone());
     }
     if tags.len() > TAGS_MAX {
         return Err(ServiceError::validation(
             "Number of Tags exceed the current limit for the provided ResourceArn",
-        ));
+        )
+        .citing("TAG-002"));
     }
     Ok(tags)
 }

@@ -34,10 +34,14 @@ pub(crate) fn update_time_to_live(
         (Some(current), _) if *current != specification.attribute_name => {
             return Err(ServiceError::validation(format!(
                 "TimeToLive is active on a different AttributeName: current AttributeName is {current}"
-            )));
+            )).citing("TTL-003"));
         }
-        (Some(_), true) => return Err(ServiceError::validation("TimeToLive is already enabled")),
-        (None, false) => return Err(ServiceError::validation("TimeToLive is already disabled")),
+        (Some(_), true) => {
+            return Err(ServiceError::validation("TimeToLive is already enabled").citing("TTL-003"));
+        }
+        (None, false) => {
+            return Err(ServiceError::validation("TimeToLive is already disabled").citing("TTL-003"));
+        }
         (Some(_), false) | (None, true) => {}
     }
     if table
@@ -47,7 +51,8 @@ pub(crate) fn update_time_to_live(
     {
         return Err(ServiceError::validation(
             "Time to live has been modified multiple times within a fixed interval",
-        ));
+        )
+        .citing("TTL-004"));
     }
     quota_check?;
     table.ttl.locked_until_us = Some(locked_until_us);
@@ -83,7 +88,7 @@ pub(crate) fn describe_time_to_live(
         let state = status.name();
         return Err(ServiceError::validation(format!(
             "Cannot describe time to live while table is in {state} state: Current table state is {state}"
-        )));
+        )).citing("TTL-008"));
     }
     let description = match &table.ttl.attribute {
         Some(attribute) => TimeToLiveDescription {

@@ -41,7 +41,8 @@ pub(super) fn change_billing(
             );
             return Err(ServiceError::invalid_parameter(format_args!(
                 "ProvisionedThroughput {verb} be specified when BillingMode is {mode}"
-            )));
+            ))
+            .citing("TABLE-005"));
         }
         let throughput = table_throughput(billing, requested_throughput)?;
         if !switches_billing_mode && throughput == definition.throughput {

@@ -25,12 +25,12 @@ pub(super) fn check_one_action_per_index(
         let (Some(name), None) = (requested.next(), requested.next()) else {
             return Err(ServiceError::invalid_parameter(
                 "Each GlobalSecondaryIndexUpdate must have exactly one of Update, Create and Delete",
-            ));
+            ).citing("API-022"));
         };
         if !names.insert(name) {
             return Err(ServiceError::invalid_parameter(format_args!(
                 "Only one global secondary index update per index is allowed simultaneously. Index: {name}"
-            )));
+            )).citing("API-022"));
         }
     }
     Ok(())
@@ -131,7 +131,8 @@ pub(super) fn change_indexes(
                 return Err(ServiceError::invalid_parameter(format_args!(
                     "Both ReadCapacityUnits and WriteCapacityUnits must be specified for index: {}",
                     index.name
-                )));
+                ))
+                .citing("TABLE-005"));
             }
             added.push(definition.index_store(&index));
             definition.global_indexes.push(GlobalIndex {

@@ -46,11 +46,11 @@ pub(crate) fn table_throughput(
         (Billing::Provisioned, Some(throughput)) => Ok(throughput.into()),
         (Billing::Provisioned, None) => Err(ServiceError::invalid_parameter(
             "ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED",
-        )),
+        ).citing("TABLE-005")),
         (Billing::PayPerRequest, None) => Ok(Throughput::default()),
         (Billing::PayPerRequest, Some(_)) => Err(ServiceError::invalid_parameter(
             "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST",
-        )),
+        ).citing("TABLE-005")),
     }
 }
 
@@ -71,7 +71,7 @@ pub(crate) fn on_demand_limits(
         if billing == Billing::Provisioned {
             return Err(ServiceError::invalid_parameter(format_args!(
                 "{name} for OnDemandThroughput cannot be specified when the table BillingMode is PROVISIONED"
-            )));
+            )).citing("API-016"));
         }
         if units != -1 && units < 1 {
             return Err(match resource {
@@ -119,10 +119,10 @@ pub(crate) fn index_throughput(
         (Billing::Provisioned, Some(throughput)) => Ok(throughput.into()),
         (Billing::Provisioned, None) => Err(ServiceError::invalid_parameter(format_args!(
             "ProvisionedThroughput is not specified for index: {name}"
-        ))),
+        )).citing("TABLE-005")),
         (Billing::PayPerRequest, None) => Ok(Throughput::default()),
         (Billing::PayPerRequest, Some(_)) => Err(ServiceError::invalid_parameter(format_args!(
             "ProvisionedThroughput should not be specified for index: {name} when BillingMode is PAY_PER_REQUEST"
-        ))),
+        )).citing("TABLE-005")),
     }
 }

@@ -41,7 +41,8 @@ impl Definition {
         if elements.len() > types.len() {
             return Err(ServiceError::validation(
                 "Invalid KeySchema: Some index key attribute have no definition",
-            ));
+            )
+            .citing("VALIDATION-026"));
         }
         let schema = key_schema(elements, &types)?;
         let local = input.local_secondary_indexes.as_deref();
@@ -84,7 +85,8 @@ impl Definition {
                 return Err(ServiceError::invalid_parameter(format_args!(
                     "Duplicate index name: {}",
                     index.name
-                )));
+                ))
+                .citing("VALIDATION-027"));
             }
             included += index
                 .projection
@@ -96,7 +98,7 @@ impl Definition {
             return Err(ServiceError::invalid_parameter(format_args!(
                 "Number of projected attributes in all indexes exceeds limit of {NON_KEY_ATTRIBUTES_MAX}, number of \
                  projected attributes:{included}"
-            )));
+            )).citing("VALIDATION-028"));
         }
         Ok(())
     }
@@ -111,7 +113,7 @@ impl Definition {
             return Err(ServiceError::invalid_parameter(
                 "Number of attributes in KeySchema does not exactly match number of attributes defined in \
                  AttributeDefinitions",
-            ));
+            ).citing("VALIDATION-026"));
         }
         let used = used
             .iter()
@@ -120,7 +122,8 @@ impl Definition {
             "Some AttributeDefinitions are not used. AttributeDefinitions: {}, keys used: {}",
             format_name_set(types.keys().map(String::as_str)),
             format_name_set(used)
-        )))
+        ))
+        .citing("VALIDATION-026"))
     }
 }
 
@@ -140,7 +143,8 @@ pub(crate) fn attribute_types(
             return Err(ServiceError::validation(format!(
                 "Attribute Name is duplicated: {}",
                 definition.attribute_name
-            )));
+            ))
+            .citing("VALIDATION-026"));
         }
     }
     Ok(types)
@@ -196,12 +200,13 @@ fn local_indexes(
     if given.len() > LOCAL_INDEXES_MAX {
         return Err(ServiceError::invalid_parameter(
             "Number of LocalSecondaryIndexes exceeds per-table limit of 5",
-        ));
+        )
+        .citing("TABLE-007"));
     }
     if !given.is_empty() && table.range.is_none() {
         return Err(ServiceError::invalid_parameter(
             "Table KeySchema does not have a range key, which is required when specifying a LocalSecondaryIndex",
-        ));
+        ).citing("TABLE-008"));
     }
     let mut indexes = Vec::with_capacity(given.len());
     for wire in given {
@@ -212,12 +217,13 @@ fn local_indexes(
                 "Index KeySchema does not have the same leading hash key as table KeySchema for index: {name}. index \
                  hash key: {}, table hash key: {}",
                 schema.hash.name, table.hash.name
-            )));
+            )).citing("TABLE-008"));
         }
         if schema.range.is_none() {
             return Err(ServiceError::invalid_parameter(format_args!(
                 "Index KeySchema does not have a range key for index: {name}"
-            )));
+            ))
+            .citing("TABLE-008"));
         }
         indexes.push(index(name, schema.into(), &wire.projection)?);
     }
@@ -267,13 +273,14 @@ pub(crate) fn check_table_class(given: Option<&str>) -> Result<(), ServiceError>
         Some(_) => Err(ServiceError::validation(
             "Invalid table-class parameter provided. Please try again with a valid table-class value: [STANDARD, \
              STANDARD_INFREQUENT_ACCESS].",
-        )),
+        ).citing("TABLE-020")),
     }
 }
 
 /// The error for exceeding the limit on global indexes (TABLE-007).
 pub(crate) fn too_many_global_indexes() -> ServiceError {
     ServiceError::invalid_parameter("GlobalSecondaryIndex count exceeds the per-table limit of 20")
+        .citing("TABLE-007")
 }
 
 /// Validates the stream of a new table, which must have a view type exactly if it is enabled (AWS record 16.10 in

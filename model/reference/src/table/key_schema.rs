@@ -17,7 +17,9 @@ pub(super) fn key_schema(
     elements: &[KeySchemaElement],
     types: &AttributeTypes,
 ) -> Result<KeySchema, ServiceError> {
-    let invalid = |text: &str| ServiceError::validation(format!("Invalid KeySchema: {text}"));
+    let invalid = |text: &str| {
+        ServiceError::validation(format!("Invalid KeySchema: {text}")).citing("VALIDATION-026")
+    };
     let (hash, range) = match elements {
         [hash] => (hash, None),
         [hash, range] => (hash, Some(range)),
@@ -62,13 +64,15 @@ pub(crate) fn global_key_schema(
     if range.iter().any(is_hash) {
         return Err(ServiceError::invalid_parameter(
             "All HASH key attributes must precede RANGE key attributes in the KeySchema",
-        ));
+        )
+        .citing("TABLE-030"));
     }
     for (role, elements) in [("HASH", hash), ("RANGE", range)] {
         if elements.len() > INDEX_KEY_ATTRIBUTES_MAX {
             return Err(ServiceError::invalid_parameter(format_args!(
                 "The KeySchema exceeds the maximum allowed number of {role} key attributes"
-            )));
+            ))
+            .citing("TABLE-030"));
         }
     }
     let names: BTreeSet<&str> = elements
@@ -124,18 +128,20 @@ fn resolve_attributes(
             "Some index key attributes are not defined in AttributeDefinitions. Keys: {}, AttributeDefinitions: {}",
             format_name_set(names),
             format_name_set(types.keys().map(String::as_str))
-        ))
+        )).citing("VALIDATION-026")
     })
 }
 
 fn first_key_not_hash_error() -> ServiceError {
     ServiceError::validation("Invalid KeySchema: The first KeySchemaElement is not a HASH key type")
+        .citing("VALIDATION-026")
 }
 
 fn duplicate_key_name_error() -> ServiceError {
     ServiceError::validation(
         "Both the Hash Key and the Range Key element in the KeySchema have the same name",
     )
+    .citing("VALIDATION-026")
 }
 
 fn too_long_error(elements: &[KeySchemaElement], length_max: usize) -> ServiceError {
@@ -152,5 +158,5 @@ fn too_long_error(elements: &[KeySchemaElement], length_max: usize) -> ServiceEr
         "1 validation error detected: Value '[{}]' at 'keySchema' failed to satisfy constraint: Member must have \
          length less than or equal to {length_max}",
         formatted.join(", ")
-    ))
+    )).citing("VALIDATION-026")
 }

@@ -49,6 +49,9 @@ impl ItemCause {
             {
                 Some(format!("returns {found} instead of {expected}"))
             }
+            [AnswerKind::Rejected(expected), AnswerKind::ServerError] => {
+                Some(format!("returns a server error instead of {expected}"))
+            }
             _ => None,
         }
     }
