@@ -271,7 +271,7 @@ fn rust_files(folder: &Path) -> Vec<PathBuf> {
 #[test]
 fn the_model_rejects_requests_by_clauses_that_exist_and_are_not_about_wording() {
     let mut cited = BTreeSet::new();
-    for file in rust_files(&root().join("../model")) {
+    for file in rust_files(&root().join("model")) {
         let text = std::fs::read_to_string(file).unwrap();
         let calls = text.split(".citing(\"").skip(1);
         cited.extend(calls.map(|it| it.split('"').next().unwrap().to_owned()));

@@ -48,7 +48,9 @@ impl Reproduction {
         if self.check().marks.field.is_some() {
             return Some(reported).filter(|it| !it.is_empty());
         }
-        if !self.is_minimal {
+        let is_rejection_unexplained =
+            self.finding().is_wrong_rejection() && !self.needs_its_options();
+        if !self.is_minimal || is_rejection_unexplained {
             return rule_of_finding(self.finding(), &[reported]);
         }
         if self.has_wrong_live_items() && self.needs_respelled_key() {

@@ -85,6 +85,8 @@ pub struct Reproduction {
     pub times_of_day: Option<TimesOfDay>,
     /// How many times the test must repeat to show the failure reliably.
     pub runs: u16,
+    /// The name of the handwritten case that it comes from, if its test is to have that.
+    pub(crate) name_of_case: Option<String>,
     /// Other defects that edits exposed during shrinking. They are not shrunk themselves.
     pub others: Vec<Reproduction>,
 }
@@ -126,6 +128,11 @@ impl Reproduction {
     /// Whether the failure is known to need this field name or string. That is so if the case is minimal and still contains it.
     pub(crate) fn needs(&self, text: &str) -> bool {
         self.is_minimal && self.sequence.mentions(text)
+    }
+
+    /// Whether the failure needs each option of its requests. Shrinking leaves those of a handwritten case alone.
+    pub(crate) fn needs_its_options(&self) -> bool {
+        self.is_minimal && !self.sequence.is_handwritten
     }
 
     /// Whether it is worth a pytest file.

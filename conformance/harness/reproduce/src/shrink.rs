@@ -338,6 +338,7 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
             tries: self.tries(),
             ending,
             has_forced_clock: self.limits.has_forced_clock,
+            name_of_case: None,
             has_failed_job: failing.rejections.has_failed_job,
             is_minimal: ending == ShrinkEnding::Minimal,
             is_flaky: runs.is_some(),

@@ -16,6 +16,7 @@ mod symptom;
 mod trigger;
 mod value;
 
+use lookback_cases::case::Case;
 use lookback_cases::{story, words};
 
 use crate::pytest::snake_case;
@@ -65,9 +66,20 @@ impl Reproduction {
         }
     }
 
+    /// Names its test after the case that it comes from, if that is handwritten and a request has the wrong outcome. Only the case says
+    /// what is special about the request.
+    pub fn name_after(&mut self, case: &Case) {
+        if self.sequence.is_handwritten && self.finding().is_wrong_status_or_error() {
+            self.name_of_case = Some(snake_case(&case.id));
+        }
+    }
+
     /// The title as a Python name. It is the first of these that fits into [`NAME_CHARS_MAX`]: the symptom with the trigger, the symptom
-    /// with the error, and as many words of the symptom as fit.
+    /// with the error, the symptom, and as many words as fit of the symptom without the features of its request.
     pub fn name(&self) -> String {
+        if let Some(name) = &self.name_of_case {
+            return first_words(name).to_owned();
+        }
         let symptom = self.symptom_with_features();
         let error = self.error().map(|error| format!("with {error}"));
         for detail in [self.trigger(), error].into_iter().flatten() {
@@ -76,7 +88,10 @@ impl Reproduction {
                 return name;
             }
         }
-        first_words(&identifier(&symptom)).to_owned()
+        match identifier(&symptom) {
+            name if name.len() <= NAME_CHARS_MAX => name,
+            _ => first_words(&identifier(&self.symptom())).to_owned(),
+        }
     }
 
     /// The error of a request, or the FailureCode of a job, that should have succeeded. `None` if there is none, or the symptom names it.
@@ -104,14 +119,19 @@ impl Reproduction {
         let check = self.check();
         // In a minimal case, the shrinker has removed every option that the failure does not need, so those that are left are triggers.
         // In any other case they may be incidental. A wrong field has a complete title already.
-        if !self.is_minimal || check.marks.field.is_some() {
+        if !self.needs_its_options() || check.marks.field.is_some() {
             return symptom;
         }
         let operation = self.operation();
         let Some(rest) = symptom.strip_prefix(&format!("{operation} ")) else {
             return symptom;
         };
-        let needs = Trigger::phrase(&Trigger::all_of(check.input()));
+        let mut triggers = Trigger::all_of(check.input());
+        // The item in the error of a failed condition needs a condition, but no particular one.
+        if check.wants_error() && self.finding().pointer().is_some() {
+            triggers.retain(|it| matches!(it, Trigger::Parameter(_)));
+        }
+        let needs = Trigger::phrase(&triggers);
         format!("{operation}{needs} {rest}")
     }
 }

@@ -136,7 +136,7 @@ impl Story {
             if is_listing_of_namesakes {
                 plain::text_with_ids(raw_text)
             } else if needs_raw_texts {
-                raw_text.to_owned()
+                plain::with_moments(raw_text)
             } else {
                 plain::text(raw_text)
             }

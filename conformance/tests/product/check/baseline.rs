@@ -165,6 +165,31 @@ async fn an_operation_that_goes_is_worse_and_one_that_comes_shows_its_defects() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_repair_is_not_blamed_for_a_defect_of_the_live_table_that_both_builds_have() {
+    const HIDES_LATER_ITEM: Defect = |operation, request, response, _| {
+        let is_live = !request["TableName"].as_str()?.ends_with("-restored");
+        let items = response.get_mut("Items")?.as_array_mut()?;
+        if operation == "Scan" && is_live {
+            items.retain(|it| it["pk"]["S"] != "added");
+        }
+        None
+    };
+    const HAS_BOTH: Defect = |operation, request, response, count| {
+        HIDES_LATER_ITEM(operation, request, response, count);
+        LOSES_ONE(operation, request, response, count)
+    };
+    let folder = tempfile::tempdir().unwrap();
+    let ran = against(HAS_BOTH, HIDES_LATER_ITEM, folder.path(), RESTORE).await;
+    assert!(
+        ran.status == Some(0) && ran.out.contains("got better"),
+        "{}",
+        ran.out
+    );
+    let ran = against(LOSES_ONE, HIDES_LATER_ITEM, folder.path(), RESTORE).await;
+    assert_eq!(ran.status, Some(1), "{}", ran.out);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn server_errors_that_a_retry_gets_past_are_worse() {
     const FAILS_AT_TIMES: Defect = |operation, _, _, count| {
         let strikes = || count.fetch_add(1, Ordering::Relaxed) % 2 == 0;

@@ -40,7 +40,9 @@ pub(crate) fn update_time_to_live(
             return Err(ServiceError::validation("TimeToLive is already enabled").citing("TTL-003"));
         }
         (None, false) => {
-            return Err(ServiceError::validation("TimeToLive is already disabled").citing("TTL-003"));
+            return Err(
+                ServiceError::validation("TimeToLive is already disabled").citing("TTL-003")
+            );
         }
         (Some(_), false) | (None, true) => {}
     }

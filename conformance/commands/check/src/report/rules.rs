@@ -121,7 +121,9 @@ impl<'a> Judge<'a> {
         let cited = rule_of_finding(finding, &of_case);
         let clause = match self.is_of_prerequisite(case, finding) {
             true => cited.or_else(|| rule_of_operation(finding.operation())),
-            false => cited.filter(|it| self.rule(it).is_some() && !finding.shows_wrong_items()),
+            false if finding.shows_wrong_items() => None,
+            // A wrong field has a rule of its own, even if that is none of this path.
+            false => cited.filter(|it| self.rule(it).is_some() || finding.pointer().is_some()),
         };
         Defect {
             case,

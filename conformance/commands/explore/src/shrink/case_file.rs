@@ -94,6 +94,10 @@ fn table_spec(request: &Value) -> Value {
     let mut other_parameters = request.as_object().cloned().unwrap_or_default();
     other_parameters.remove("TableName");
     other_parameters.remove("KeySchema");
+    // A request has this mode by default, but the table of a case is on demand.
+    other_parameters
+        .entry("BillingMode")
+        .or_insert("PROVISIONED".into());
     // `settle: false` skips the wait until backups of the new table can be taken.
     let mut spec = json!({ "settle": false, "with": other_parameters });
     for (role, key) in ["hash", "range"].into_iter().zip(request.list("KeySchema")) {

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{CheckedResult, RunDefect};
 use crate::finding::{Finding, Got, Place, ReadBy, Reply, StepKind, Tier, Wanted, mask_volatile};
-use crate::verdict::trail::TrailExchange;
+use crate::verdict::trail::{Trail, TrailExchange};
 
 pub(super) const ITEMS: &str = "items";
 pub(super) const FORMAT: &str = "format";
@@ -39,14 +39,22 @@ pub fn is_selective(request: &str) -> bool {
         .any(|it| request.contains(&format!("\"{it}\":")))
 }
 
-/// Adds each place at which a finding is wrong. `exchange` is that of its step.
+/// Whether the items were already wrong before the path of their step got them.
+fn is_inherited(finding: &Finding, trail: &Trail) -> bool {
+    let blamed = finding.blamed;
+    let own = trail.paths.get(&finding.step.position);
+    own.is_some_and(|own| blamed.is_live_table() || blamed.path().is_some_and(|it| it != *own))
+}
+
+/// Adds each place at which a finding is wrong.
 pub(super) fn add(
     checked: &mut CheckedResult<RunDefect>,
     finding: &Arc<Finding>,
     tier: Tier,
-    exchange: Option<&TrailExchange>,
+    trail: &Trail,
     is_incidental: bool,
 ) {
+    let exchange = trail.exchanges.get(&finding.step.position);
     let defect = |part| RunDefect {
         finding: finding.clone(),
         part,
@@ -61,7 +69,12 @@ pub(super) fn add(
         if !address.is_empty() {
             address.insert(0, ITEMS.to_owned());
         }
-        let row = of_item(ITEM_DEPTH, part.damage);
+        let row = match part.damage {
+            Damage::Missing | Damage::Changed if is_inherited(finding, trail) => {
+                of_item(ITEM_DEPTH, Damage::Inherited)
+            }
+            damage => of_item(ITEM_DEPTH, damage),
+        };
         checked.add(address, row, tier, defect(Some(position)));
     }
     if !finding.parts.is_empty() {

@@ -34,6 +34,13 @@ fn names_made_by(step: &Action) -> Vec<String> {
     Vec::from_iter(table.map(str::to_owned))
 }
 
+/// The step with this id, if it compares items.
+pub(crate) fn comparison<'p>(program: &'p Program, id: &StepId) -> Option<&'p Action> {
+    let index = id.index?;
+    let mut steps = flattened(program.steps.get(index..=index)?).into_iter();
+    steps.find(|it| compares_data(it) && it.label() == id.label)
+}
+
 impl RecoveryPath {
     /// The kind of restore, export or import that a step starts; `None` for other steps, and if the step expects an error.
     pub fn started_by(program: &Program, step: &Action) -> Option<Self> {
@@ -88,11 +95,8 @@ impl RecoveryPath {
     }
 
     /// The path by which the items came that the step of a finding has compared, if it is such a step.
-    pub fn of_comparison(case: &Case, id: &StepId) -> Option<Self> {
-        let (index, program) = (id.index?, case.program());
-        let mut steps = flattened(program.steps.get(index..=index)?).into_iter();
-        let step = steps.find(|it| compares_data(it) && it.label() == id.label)?;
-        Self::of_compared_items(program, index, step)
+    pub fn of_comparison(program: &Program, id: &StepId) -> Option<Self> {
+        Self::of_compared_items(program, id.index?, comparison(program, id)?)
     }
 
     /// The path by which the items came that `step` compares, within the top-level step `index`; `None` for a table that was

@@ -37,7 +37,7 @@ const UNFILTERED_SHRUNK_CHANGES_MAX: usize = 14;
 /// A wrong field of a response depends on the items that were written if its JSON pointer contains one of these, as `/ItemCount` does.
 const FIELDS_THAT_DEPEND_ON_ITEMS: [&str; 3] = ["Count", "Size", "/ImportStatus"];
 /// A failure is about billing if the name of a field of its request, or of the wrong field, contains one of these.
-const BILLING_WORDS: [&str; 2] = ["BillingMode", "Throughput"];
+const BILLING_WORDS: [&str; 3] = ["BillingMode", "Throughput", "IndexUpdates"];
 
 impl Journal {
     /// Attaches events to the first findings. Event times count only the case's own waits, so they are the same in every run.

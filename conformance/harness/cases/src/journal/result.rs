@@ -4,10 +4,15 @@
 //! Some cases only record responses, because DynamoDB's right response is not known. They give the reason in `Program::unspecified`,
 //! and can neither pass nor fail.
 
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
 use super::mismatches::Mismatches;
 use super::{Fact, Journal, Stop, Weight, assertions};
+use crate::case::paths::comparison;
 use crate::case::typed::untyped;
-use crate::finding::{Finding, Findings};
+use crate::finding::{Finding, Findings, RecoveryPath};
 use crate::program::{Action, Program, flattened};
 use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseResult, Trail, Verdict};
@@ -27,6 +32,7 @@ impl Journal {
         let outcome = with_broken_relations(self, outcome);
         if let Err(Stop::Fail(Findings(findings))) = &outcome {
             trail.note_findings(findings);
+            note_comparisons(&mut trail, program, findings);
         }
         // If the correct response is unknown, nothing can count as a regression, so keep only the calls.
         if program.unspecified.is_some() {
@@ -49,6 +55,20 @@ impl Journal {
         result.trail = trail;
         result.observed = self.observed();
         result
+    }
+}
+
+/// Notes what the items of these findings were compared with, and where they came from.
+fn note_comparisons(trail: &mut Trail, program: &Program, findings: &[Finding]) {
+    let steps = BTreeMap::from_iter(findings.iter().map(|it| (&it.step.position, &it.step)));
+    for (position, id) in steps {
+        if let Some(Action::Export(step)) = comparison(program, id)
+            && step.are.iter().chain(&step.changes).any(Value::is_string)
+        {
+            trail.relative_steps.insert(position.clone());
+        }
+        let path = RecoveryPath::of_comparison(program, id);
+        trail.paths.extend(path.map(|it| (position.clone(), it)));
     }
 }
 

@@ -84,13 +84,14 @@ impl NeededCall<'_> {
 /// The rule that a finding breaks, in a case that was not shrunk.
 ///
 /// The description of a table has other rules if the table was restored, and the items of an export have another if it is of an earlier
-/// time. A finding says neither. `case_rules` are those that the case is about, and only choose between those rows.
+/// time. A finding says neither, nor which option has got a valid request rejected. `case_rules` are those that the case is about, and only choose between those rows.
 pub fn rule_of_finding<'f>(finding: &'f Finding, case_rules: &[&str]) -> Option<&'f str> {
     let citation = Citation::new(finding, &[]);
     let of_restored_table = citation.rule_of_restored_table();
     let is_of_export = citation.path_of_wrong_items() == Some(RecoveryPath::Export);
     let of_earlier_export = (is_of_export && finding.insight.is_none()).then_some(TIME_OF_EXPORT);
-    let mut special_rules = of_restored_table.into_iter().chain(of_earlier_export);
+    let mut special_rules = (of_restored_table.into_iter().chain(of_earlier_export))
+        .chain(citation.rules_of_rejected_options());
     citation
         .own_rule()
         .or(special_rules.find(|it| case_rules.contains(it)))
@@ -356,6 +357,15 @@ impl<'f, 'c> Citation<'f, 'c> {
         };
         let rule = ruling_of_rows(call, expected, found)?.rule();
         rule.filter(|it| !super::is_wording(it))
+    }
+
+    /// If a valid request was rejected, the rules of its options.
+    fn rules_of_rejected_options(&self) -> Vec<&'static str> {
+        if !self.finding.narrowed().is_wrong_rejection() {
+            return Vec::new();
+        }
+        let options = Survey::of(self.operation, &self.request).rows_of_options(self.operation);
+        options.iter().map(|it| it.row.clause).collect()
     }
 
     fn rule_of_member(&self) -> Option<&'static str> {

@@ -7,7 +7,7 @@ use lookback_client::{Answer, Request};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::finding::{Aspect, Finding, Findings, Place, Read};
+use crate::finding::{Aspect, Finding, Findings, Place, Read, RecoveryPath};
 
 /// What tells one check of a case from the others. It is the same on every service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -212,6 +212,10 @@ pub struct Trail {
     pub blocking_steps: BTreeSet<String>,
     /// The positions of the steps that could not tell the format of an export, because they have not read its files.
     pub unread_exports: BTreeSet<String>,
+    /// The positions of the failed steps that expect what earlier responses have had, so that each build is asked for other items.
+    pub relative_steps: BTreeSet<String>,
+    /// The path by which the items of each failed comparison came, by its position.
+    pub paths: BTreeMap<String, RecoveryPath>,
     /// The kinds of index that the case has run without.
     pub omitted_indexes: Vec<&'static str>,
     pub calls: SentRequests,

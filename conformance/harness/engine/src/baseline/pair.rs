@@ -105,7 +105,15 @@ impl<R: SampleRun> RunPair<R> {
     /// The results in which the baseline is the worse build.
     pub(super) fn repairs(&self, tier: Tier) -> Vec<Sighting<'_, R>> {
         let mut sightings = self.differences(&self.baseline, &self.change, tier);
-        sightings.retain(|it| it.standing == BaselineStanding::Worse);
+        // A check in which one defect has given way to another is not repaired.
+        let mut left = self.defects_of_change(tier);
+        left.retain(|it| it.standing == BaselineStanding::NewlyVisible);
+        sightings.retain(|it| {
+            it.standing == BaselineStanding::Worse
+                && left
+                    .iter()
+                    .all(|left| left.difference.id != it.difference.id)
+        });
         for sighting in &mut sightings {
             sighting.standing = BaselineStanding::Better;
         }

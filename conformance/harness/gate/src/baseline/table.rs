@@ -36,6 +36,8 @@ pub enum Damage {
     Missing,
     /// It has another value.
     Changed,
+    /// It was missing or changed before the recovery that shows it. A recovery with a defect of its own may hide that.
+    Inherited,
     /// Nothing is lost by it, as by an extra or a repeated one.
     Other,
 }
@@ -234,6 +236,15 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
     fn is_lost_beside(&self, other: &Checked<T, D>, address: &[String], row: BaselineRow) -> bool {
         let whole = address.split_last().map_or(address, |(_, whole)| whole);
         match row {
+            BaselineRow::Item {
+                depth,
+                damage: Damage::Inherited,
+            } => {
+                let item = address.get(..depth).unwrap_or(address);
+                let mut from_item = other.wrong.range(item.to_vec()..);
+                !self.is_wrong_at(other, item)
+                    && !from_item.next().is_some_and(|(it, _)| it.starts_with(item))
+            }
             // A wrong value is more than none.
             _ if row.is_missing() => {
                 let of_other = other.wrong.get(address);
@@ -327,7 +338,7 @@ impl BaselineRow {
         matches!(
             self,
             Self::Item {
-                damage: Damage::Missing,
+                damage: Damage::Missing | Damage::Inherited,
                 ..
             }
         )

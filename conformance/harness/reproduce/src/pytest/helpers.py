@@ -596,7 +596,8 @@ def with_clean_up(ddb: Client, prefix: str) -> Iterator[Client]:
         # only with: CreateBackup
         for arn in (it["BackupDetails"]["BackupArn"] for it in backups if "BackupArn" in it.get("BackupDetails", {})):
             responses[arn] = response_of(ddb.delete_backup, BackupArn=arn)
-        tables = [*ddb.get_paginator("list_tables").paginate().search(f"TableNames[?starts_with(@, '{prefix}')]")]
+        names = ddb.get_paginator("list_tables").paginate().search("TableNames")
+        tables = [it for it in names if str(it).startswith(prefix)]
         # only with: creates
         tables += [it for it in UNPREFIXED if "Table" in response_of(ddb.describe_table, TableName=it)]
         for table in tables:

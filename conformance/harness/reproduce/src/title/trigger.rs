@@ -117,6 +117,9 @@ impl Reproduction {
     /// A phrase for the first of the [`OPTIONS`] that the case uses. An option is passed over if the failure is a wrong value of that very
     /// field.
     pub(super) fn needed_option(&self) -> Option<String> {
+        if !self.needs_its_options() {
+            return None;
+        }
         let wrong_field = self.finding().pointer().unwrap_or_default();
         let mut options = OPTIONS.into_iter();
         let option = options.find(|it| !wrong_field.contains(it) && self.sequence.mentions(it))?;

@@ -225,6 +225,8 @@ pub fn value(json: &Value) -> String {
             format!("[{}]", elements.join(", "))
         }
         Value::Object(fields) => object(fields),
+        // Not the attribute value NULL.
+        Value::Null => "JSON null".to_owned(),
         scalar => scalar.to_string(),
     }
 }
@@ -286,9 +288,12 @@ fn pattern(operator: &str, argument: &Value) -> Option<String> {
         ("$type", Value::String(kind)) => format!("any {kind}"),
         ("$regex", Value::String(regex)) => format!("a text with /{regex}/"),
         ("$one_of", Value::Array(list)) => each(list).join(" or "),
-        ("$all", Value::Array(list)) => each(list).join(" and "),
-        ("$not", _) if argument.get("$any").is_some() => "nothing".to_owned(),
-        ("$not", _) => format!("anything but {}", value(argument)),
+        ("$all", Value::Array(list)) => {
+            let mut demands = each(list);
+            demands.dedup();
+            demands.join(" and ")
+        }
+        ("$not", _) => negation(argument),
         ("$exactly", _) => format!("exactly {}", value(argument)),
         ("$members", _) => format!("exactly the fields {}", value(argument)),
         ("$contains", Value::Array(list)) => format!("a list with {}", each(list).join(" and ")),
@@ -299,6 +304,35 @@ fn pattern(operator: &str, argument: &Value) -> Option<String> {
         ("$near", Value::Array(parts)) => each(parts).join(" give or take "),
         _ => return None,
     })
+}
+
+/// What fails to match a pattern, in words, and without a double negative.
+fn negation(pattern: &Value) -> String {
+    let only_field = pattern.as_object().filter(|it| it.len() == 1);
+    match only_field.and_then(|it| it.iter().next()) {
+        Some((operator, _)) if operator == "$any" => "nothing".to_owned(),
+        Some((operator, inner)) if operator == "$not" => value(inner),
+        Some((name, inner))
+            if !name.starts_with('$')
+                && ["nothing", "anything"].contains(&value(inner).as_str()) =>
+        {
+            format!("{{{}: {}}}", field_name(name), negation(inner))
+        }
+        _ if value(pattern) == "anything" => "nothing".to_owned(),
+        _ => format!("anything but {}", value(pattern)),
+    }
+}
+
+/// A text with each [`MOMENT`] in words, and nothing else changed.
+pub(super) fn with_moments(raw: &str) -> String {
+    let Ok(pattern) = Regex::new(r#"\{"\$moment":(-?\d+)\}"#) else {
+        return raw.to_owned();
+    };
+    let words = |found: &Captures<'_>| {
+        let (whole, [seconds]) = found.extract();
+        seconds.parse().map_or_else(|_| whole.to_owned(), moment)
+    };
+    pattern.replace_all(raw, words).into_owned()
 }
 
 /// `None` if the set is empty or has a malformed member.

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use lookback_cases::case::Case;
 use lookback_cases::expectations::Standing;
 use lookback_cases::finding::{Insight, Tier};
+use lookback_cases::knowledge::rule_of_finding;
 use lookback_cases::words;
 use lookback_command::{Bar, CommandError, counted, print, print_diagnostic};
 use lookback_reproduce::files::{self, Folder};
@@ -172,7 +173,10 @@ impl CheckCommand<'_> {
                         return Err(CommandError::internal(self.args.seed));
                     }
                     Err(why) => no_test(judged, &failure, &why.to_string()),
-                    Ok(shrunk) => {
+                    Ok(mut shrunk) => {
+                        if !is_other {
+                            shrunk.name_after(case);
+                        }
                         let others = shrunk.others.iter().filter(|it| {
                             !is_other && it.failure.finding.tier() <= Some(self.args.tier())
                         });
@@ -226,8 +230,10 @@ impl CheckCommand<'_> {
         if !shrunk.deserves_test() {
             return Ok(no_test(judged, failure, shrunk.why_no_test()));
         }
-        let clause = shrunk.clause(test.case.clause()).unwrap_or_default();
-        let origin = format!("`lookback check`, in the case {id}");
+        let of_case = Vec::from_iter(test.case.clauses.iter().map(String::as_str));
+        let reported = rule_of_finding(&failure.finding, &of_case).unwrap_or(test.case.clause());
+        let clause = shrunk.clause(reported).unwrap_or_default();
+        let origin = format!("`lookback check`, in the case {id}: {}", test.case.title);
         let (path, _) = folder.add_test(shrunk, |name| {
             shrunk.pytest(name, self.corpus, clause, &origin)
         })?;
@@ -254,6 +260,7 @@ impl CheckCommand<'_> {
             test.took.as_secs_f64(),
             story.title
         );
+        story.fact("case", &test.case.title);
         story.command("test", &command);
         Ok(story.text(lookback_command::columns()))
     }
@@ -271,7 +278,7 @@ struct ShrunkTest<'r, 's> {
 
 fn no_test(case: &CaseReport, failure: &TrackedFailure, why: &str) -> String {
     format!(
-        "{}: no test for \"{}\": {why}\n  the case itself is its test, and with --pytest DIR it is shrunk alone: {}\n",
+        "{}: no test for \"{}\": {why}\n  the case itself is its test: {}\n",
         case.id,
         words::cause(&failure.finding),
         case.repeat

@@ -277,8 +277,8 @@ impl Sources<'_> {
             change,
         });
         entry.events = story::events(finding);
-        // Any other title already says more than the finding alone does.
-        if entry.title == mask_volatile(&words::cause(finding)) {
+        // Any other title of a defect already says more than the finding alone does.
+        if is_repair || entry.title == mask_volatile(&words::cause(finding)) {
             entry.headline = Some(story::title(finding));
         }
         entry = entry.with("step", steps_in_case(examples, &first.case.id));

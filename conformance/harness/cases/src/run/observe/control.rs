@@ -20,7 +20,7 @@ use crate::blame::trace::BlamedRead;
 use crate::case::fault::RESTART;
 use crate::case::paths::compares_data;
 use crate::finding::{Blamed, RecoveryPath};
-use crate::journal::Stop;
+use crate::journal::{Fact, Stop, Weight};
 use crate::json::elements;
 use crate::judge::wrong::ComparedItems;
 use crate::program::{Action, Program, flattened};
@@ -254,13 +254,16 @@ pub async fn check_sources(session: &mut Session<'_>) {
     for findings in changes.unwrap_or_default() {
         session.record_mismatch(findings);
     }
-    // In a case that has failed, the blame already says what the readings have shown.
-    let has_failed = session.env.journal.current().failures().next().is_some();
     // A write that was applied twice may explain any item.
-    let is_judged = !has_failed && session.attempt.ambiguous_write.is_none();
+    let is_judged = session.attempt.ambiguous_write.is_none();
     let transcript = session.transcript().filter(|_| is_judged);
     if let Some(findings) = transcript.and_then(blame::live::wrong_reading) {
-        session.record_mismatch(findings);
+        // In a case that has failed, the blame already says what the readings have shown. A baseline must still not count as right.
+        if session.env.journal.current().failures().next().is_some() {
+            session.note(Fact::Wrong(Weight::BesideBaseline, findings));
+        } else {
+            session.record_mismatch(findings);
+        }
     }
 }
 

@@ -1,5 +1,5 @@
-//! A wrong place is a sign and the letters of its address: `-a` is a missing item, `~av` a changed attribute, `+ax` a stray one, `?a` a part of a result
-//! set, `=c` a derived field and `.f` any other.
+//! A wrong place is a sign and the letters of its address: `-a` is a missing item, `~av` a changed attribute, `+ax` a stray one, `<a` an item that was
+//! lost before its recovery, `?a` a part of a result set, `=c` a derived field and `.f` any other.
 
 use super::*;
 
@@ -15,6 +15,7 @@ fn result(places: &str) -> Checked<(), ()> {
                 damage: match sign {
                     "-" => Damage::Missing,
                     "~" => Damage::Changed,
+                    "<" => Damage::Inherited,
                     _ => Damage::Other,
                 },
             },
@@ -43,6 +44,9 @@ fn each_row_decides_by_itself() {
         ("~av ~bv", "~ax", true),
         ("~ax", "~ax ~ay", true),
         ("~", "-b -c", false),
+        ("~ax ~bx", "<a", false),
+        ("~ax ~bx", "<c", true),
+        ("<a", "-a", false),
         ("", "?a", true),
         ("?a", "?b ?c ?d", false),
         ("?a", ".", false),

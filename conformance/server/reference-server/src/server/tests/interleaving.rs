@@ -63,6 +63,8 @@ impl Fixture {
             .await;
         let enable = json!({"TableName": "large", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});
         fixture.call("UpdateContinuousBackups", enable).await;
+        // A request that is polled only once must not queue for the lock behind the worker, because all others would wait for it.
+        fixture.state.scheduler.wait_for_all_transfers().await;
         fixture
     }
 
