@@ -11,7 +11,7 @@ use crate::ProcessGroup;
 const VARIABLE: &str = "LOOKBACK_CHILD";
 
 /// Gets the mark as its argument, and the group on its input, which closes when this process dies. A process may fork while the
-/// others are killed, so the killing is repeated.
+/// others are killed, and shows no environment while it starts a program, so the killing is repeated after a pause.
 const SCRIPT: &str = r#"read -r group; read -r _
 kill -s TERM -- "-$group" && sleep 2
 for _ in 1 2 3; do
@@ -20,6 +20,7 @@ for _ in 1 2 3; do
     file=${file#/proc/}
     kill -s KILL "${file%/*}"
   done
+  sleep 1
 done"#;
 
 /// A process that waits for the death of this one. Dropping it ends the watch, and leaves the child alone.

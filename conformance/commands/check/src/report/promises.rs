@@ -460,9 +460,9 @@ fn is_about_items(finding: &&Finding) -> bool {
 /// Whether a case has only failed to give a table the settings that it is about.
 fn lacks_setting(findings: &[&Finding]) -> bool {
     let operations = ["CreateTable", "UpdateTable", "UpdateContinuousBackups"];
-    let is_rejected = |it: &&Finding| {
-        it.is_wrong_rejection()
-            && (it.step.kind == StepKind::Preparation || operations.contains(&it.operation()))
+    let is_rejected = |it: &&Finding| match it.step.kind {
+        StepKind::Preparation => matches!(it.wanted, Wanted::Success(_)),
+        _ => it.is_wrong_rejection() && operations.contains(&it.operation()),
     };
     findings.iter().any(is_rejected) && !findings.iter().any(|it| it.shows_wrong_items())
 }

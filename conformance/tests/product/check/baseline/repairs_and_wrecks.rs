@@ -74,7 +74,7 @@ async fn an_invalid_write_that_both_accept_hides_no_later_row_and_a_red_can_be_a
     let both: Habit = |_, request, _| accepts(request, &["SET word[0] = :n", "ADD ss :n"]);
     let text = gate([old, both], ROWS, 1).await;
     assert!(
-        text.contains("ADD ss :n") && text.contains("ITEM-015"),
+        text.contains("ADD ss :n") && text.contains("ITEM-060"),
         "{text}"
     );
     let id = ROWS.trim_start_matches("--case ");
