@@ -96,8 +96,11 @@ impl Process {
 
     /// The first and the last `edge_lines` of what the service has printed after its first `skipped_bytes`.
     pub(crate) fn output_excerpt(&mut self, skipped_bytes: u64, edge_lines: usize) -> Vec<String> {
-        let text = self.output_end(skipped_bytes, EXCERPT_BYTES_MAX);
-        let mut lines = Vec::from_iter(text.lines().filter(|it| !it.trim().is_empty()));
+        // A backtrace can be longer than what is read, and the cause of a panic comes before it.
+        let start = self.output_from(skipped_bytes, EXCERPT_BYTES_MAX);
+        let end = self.output_end(skipped_bytes + EXCERPT_BYTES_MAX, EXCERPT_BYTES_MAX);
+        let lines = start.lines().chain(end.lines());
+        let mut lines = Vec::from_iter(lines.filter(|it| !it.trim().is_empty()));
         if lines.len() > 2 * edge_lines + 1 {
             lines.splice(edge_lines..lines.len() - edge_lines, ["..."]);
         }
@@ -116,9 +119,14 @@ impl Process {
 
     /// What the service has printed after its first `skipped_bytes`, or the last `bytes_max` of that.
     fn output_end(&mut self, skipped_bytes: u64, bytes_max: u64) -> String {
-        let end = self.output_bytes();
-        let from = end.saturating_sub(bytes_max).max(skipped_bytes);
-        let mut text = vec![0; usize::try_from(end.saturating_sub(from)).unwrap_or_default()];
+        let from = self.output_bytes().saturating_sub(bytes_max);
+        self.output_from(from.max(skipped_bytes), bytes_max)
+    }
+
+    /// Up to `bytes_max` of what the service has printed after its first `from` bytes.
+    fn output_from(&mut self, from: u64, bytes_max: u64) -> String {
+        let length = self.output_bytes().saturating_sub(from).min(bytes_max);
+        let mut text = vec![0; usize::try_from(length).unwrap_or_default()];
         let read = self.tree.read_output_at(&mut text, from);
         text.truncate(read.unwrap_or_default());
         // Later, a line may be shortened in the middle of a secret.

@@ -221,3 +221,13 @@ fn a_killed_supervisor_takes_the_first_process_with_it() {
         "exec > alive; i=0; while [ $((i += 1)) -lt 6000 ]; do sleep 0.1; done; echo survived";
     with_each_supervisor(script, assert_ended_by(|it| signal_supervisor(&it, "KILL")));
 }
+
+#[test]
+fn an_excerpt_has_the_cause_before_a_long_backtrace() {
+    let script = "echo cause; seq 100000; echo last; exec sleep 600";
+    with_each_supervisor(script, |mut process, _| {
+        wait_until(|| process.output_tail().ends_with("last"));
+        let excerpt = process.output_excerpt(0, 2);
+        assert_eq!(excerpt, ["cause", "1", "...", "100000", "last"]);
+    });
+}
