@@ -38,6 +38,11 @@ fn is_about_assertion(step: &Action, is_last: bool, finding: &Finding) -> bool {
         return finding.is_wrong_status_or_error() || finding.place == Place::Message;
     }
     let finding = finding.narrowed();
+    // No case prepares anything by waiting for a job to fail.
+    if matches!(&finding.wanted, Wanted::Pattern(it) if it.value().is_some_and(|it| it == "FAILED"))
+    {
+        return true;
+    }
     // A poll, and a call whose values later steps use, only prepare what the case is about.
     let prepares = !is_last && (step.polls() || step.bound().next().is_some());
     let is_about_value = match &finding.wanted {

@@ -8,9 +8,9 @@
 //! for them are `Describe*` calls. On the other clocks, an S3 request also waits for those in its bucket. No such wait exceeds
 //! 50 seconds, after which the work continues in the background.
 //!
-//! A few steps are not batched, and delay all requests: enabling time to live, expiring many items at once, and restoring or
-//! exporting items that have since been deleted. With `--clock auto`, reads during an import can make later timestamps differ
-//! between runs, while `--clock manual` repeats exactly.
+//! A few steps are not batched, and delay all requests: enabling time to live, expiring many items at once, the first parallel
+//! Scan of a table, and restoring or exporting items that have since been deleted. With `--clock auto`, reads during an import can
+//! make later timestamps differ between runs, while `--clock manual` repeats exactly.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
