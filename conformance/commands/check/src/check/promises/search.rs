@@ -5,13 +5,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::pin::pin;
 use std::sync::Mutex;
+use std::time::Duration;
 
+use futures::future::{join, maybe_done, select};
 use lookback_cases::case::Case;
 use lookback_cases::finding::{Findings, RecoveryPath};
 use lookback_cases::run::{CaseResult, TargetLost, Verdict};
 use lookback_cases::verdict::reason::ReasonKind;
 use lookback_machine::{Feature, OrdinaryPlan, RateKind};
+use tokio::time::timeout;
 
 use super::damage;
 use super::generated::{self, Generated};
@@ -40,6 +44,10 @@ const HISTORIES_ON_AWS: u64 = 3;
 
 /// On a real clock, jobs in a row come after all other programs, and get this part of their time.
 const JOBS_SHARE_OF_WAITS: i64 = 4;
+
+/// How long the histories on a real clock wait for the probes of SYSTEM backups. After that they begin without those backups, and run
+/// once more with them if the probes pass.
+const LATE_PROBES_WAIT: Duration = Duration::from_secs(10);
 
 pub struct Search {
     seed: u64,
@@ -91,14 +99,78 @@ impl Search {
             return Ok(Vec::new());
         }
         let mut features = self.useful_features(open_paths);
+        let (late, early): (Vec<Feature>, _) =
+            features.iter().partition(|it| self.may_be_late(**it));
+        let mut early_probes = pin!(maybe_done(self.run_probes(&early, &run)));
+        let mut late_probes = pin!(maybe_done(self.run_probes(&late, &run)));
+        let both = join(early_probes.as_mut(), late_probes.as_mut());
+        if timeout(LATE_PROBES_WAIT, both).await.is_err() {
+            // The late ones go on for as long as the early ones take.
+            select(early_probes.as_mut(), late_probes.as_mut()).await;
+            early_probes.as_mut().await;
+        }
+        let mut probed = early_probes.take_output().transpose()?.unwrap_or_default();
+        if let Some(more) = late_probes.as_mut().take_output() {
+            probed.extend(more?);
+            self.drop_broken(&mut features, &probed);
+            let histories = self.run_histories(open_paths, features, &run).await?;
+            return Ok(results_of(probed).chain(histories).collect());
+        }
+
+        self.drop_broken(&mut features, &probed);
+        let without_late =
+            BTreeSet::from_iter(features.iter().copied().filter(|it| !late.contains(it)));
+        let with_late = async {
+            late_probes.as_mut().await;
+            let output = late_probes.as_mut().take_output();
+            let probed = output.transpose()?.unwrap_or_default();
+            self.drop_broken(&mut features, &probed);
+            // Each history would wait as long again for a backup that the probe has already missed.
+            let probe = probed.get(&Generated::QuickProbe(Feature::SystemBackups).id());
+            let is_of_use = features.contains(&Feature::SystemBackups)
+                && probe.is_some_and(|(case, result)| damage::of(case, result).is_empty());
+            let histories = match is_of_use {
+                true => self.run_histories(open_paths, features, &run).await?,
+                false => Vec::new(),
+            };
+            Ok(results_of(probed).chain(histories))
+        };
+        let (histories, more) = tokio::try_join!(
+            self.run_histories(open_paths, without_late, &run),
+            with_late
+        )?;
+        Ok(results_of(probed).chain(histories).chain(more).collect())
+    }
+
+    /// Whether its probe may wait a minute of real time, for a SYSTEM backup that does not come.
+    fn may_be_late(&self, feature: Feature) -> bool {
+        self.has_real_clock() && matches!(feature, Feature::SystemBackups | Feature::SystemIndexes)
+    }
+
+    async fn run_probes(
+        &self,
+        features: &[Feature],
+        run: &impl AsyncFn(&[&Case]) -> Result<Vec<CaseResult>, TargetLost>,
+    ) -> Result<Batch, TargetLost> {
         let probes = Vec::from_iter(features.iter().filter_map(|it| self.probe(*it)));
-        let probed = self.run_batch(&probes, &run).await?;
+        self.run_batch(&probes, run).await
+    }
+
+    /// Removes the features whose probes are in this batch, and show that histories cannot use them.
+    fn drop_broken(&self, features: &mut BTreeSet<Feature>, probed: &Batch) {
         features.retain(|feature| {
             let result = self.probe(*feature).and_then(|it| probed.get(&it.id()));
             result.is_none_or(|(_, result)| works(*feature, result))
         });
-        let mut results = Vec::from_iter(probed.into_values().map(|(_, result)| result));
+    }
 
+    async fn run_histories(
+        &self,
+        open_paths: &BTreeSet<RecoveryPath>,
+        mut features: BTreeSet<Feature>,
+        run: &impl AsyncFn(&[&Case]) -> Result<Vec<CaseResult>, TargetLost>,
+    ) -> Result<Vec<CaseResult>, TargetLost> {
+        let mut results = Vec::new();
         let mut numbers = Vec::from_iter(self.numbers());
         loop {
             drop_unfounded(&mut features);
@@ -107,7 +179,7 @@ impl Search {
                 return Ok(results);
             }
             let histories = Vec::from_iter(numbers.iter().map(|it| self.history(*it, &features)));
-            let batch = self.run_batch(&histories, &run).await?;
+            let batch = self.run_batch(&histories, run).await?;
             let damaged = |number: &u64| {
                 let ended = batch.get(&self.history(*number, &features).id());
                 ended.map_or_else(Vec::new, |(case, result)| damage::of(case, result))
@@ -119,7 +191,7 @@ impl Search {
             let can_avoid_damage = !self.has_real_clock() && !features.is_disjoint(&lost_features);
             numbers.retain(|number| can_avoid_damage && !damaged(number).is_empty());
             features.retain(|it| !lost_features.contains(it));
-            results.extend(batch.into_values().map(|(_, result)| result));
+            results.extend(results_of(batch));
         }
     }
 
@@ -135,7 +207,7 @@ impl Search {
     ) -> Result<Vec<CaseResult>, TargetLost> {
         let programs = Vec::from_iter(kinds.iter().map(|it| self.rates(*it, features)));
         let batch = self.run_batch(&programs, run).await?;
-        Ok(batch.into_values().map(|(_, result)| result).collect())
+        Ok(results_of(batch).collect())
     }
 
     /// What runs on AWS if every promise is tried: the patterns of rates, and the histories.
@@ -206,6 +278,9 @@ impl Search {
         run: &impl AsyncFn(&[&Case]) -> Result<Vec<CaseResult>, TargetLost>,
     ) -> Result<Batch, TargetLost> {
         let cases = Vec::from_iter(programs.iter().filter_map(Generated::case));
+        if cases.is_empty() {
+            return Ok(Batch::new());
+        }
         if let Ok(mut drawn) = self.drawn.lock() {
             drawn.extend_from_slice(&cases);
         }
@@ -218,6 +293,10 @@ impl Search {
         }
         Ok(batch)
     }
+}
+
+fn results_of(batch: Batch) -> impl Iterator<Item = CaseResult> {
+    batch.into_values().map(|(_, result)| result)
 }
 
 /// Whether a feature is the path of a promise.
@@ -253,5 +332,55 @@ fn drop_unfounded(features: &mut BTreeSet<Feature>) {
         if !feature.needs().iter().all(is_met) {
             features.remove(&feature);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::{Instant, sleep};
+
+    use super::*;
+
+    /// For each batch of histories, the second at which it began, and whether it uses SYSTEM backups.
+    async fn batches(probes_s: u64, system_probe_s: u64, verdict: Verdict) -> Vec<(u64, bool)> {
+        let started = Instant::now();
+        let batches = Mutex::new(Vec::new());
+        let system_probe = Generated::QuickProbe(Feature::SystemBackups).id();
+        let run = async |cases: &[&Case]| {
+            let mut ending = Verdict::Pass;
+            if let Some(Generated::History(plan)) = Generated::of_id(&cases[0].id) {
+                let uses_them = plan.features.contains(&Feature::SystemBackups);
+                batches
+                    .lock()
+                    .unwrap()
+                    .push((started.elapsed().as_secs(), uses_them));
+            } else if cases.iter().any(|it| it.id == system_probe) {
+                sleep(Duration::from_secs(system_probe_s)).await;
+                ending = verdict;
+            } else {
+                sleep(Duration::from_secs(probes_s)).await;
+            }
+            Ok(Vec::from_iter(
+                cases.iter().map(|it| CaseResult::new(&it.id, ending, None)),
+            ))
+        };
+        let paths = [RecoveryPath::Backup, RecoveryPath::SystemBackup].into();
+        Search::new(0, Some(125)).run(&paths, run).await.unwrap();
+        batches.into_inner().unwrap()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn histories_do_not_wait_for_a_late_system_backup() {
+        assert_eq!(batches(3, 5, Verdict::Pass).await, [(5, true)]);
+        assert_eq!(
+            batches(3, 40, Verdict::Pass).await,
+            [(10, false), (40, true)]
+        );
+        assert_eq!(batches(3, 60, Verdict::Unsupported).await, [(10, false)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_service_that_is_slow_in_all_probes_gets_each_history_once() {
+        assert_eq!(batches(30, 20, Verdict::Pass).await, [(30, true)]);
     }
 }

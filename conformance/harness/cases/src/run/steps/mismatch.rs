@@ -52,7 +52,8 @@ pub async fn handle_step_failure(
     let mut earlier = program.steps.iter().take(index.unwrap_or(0));
     let has_had_fault = earlier.any(|it| it.fault().is_some());
     let continues = can_continue_after(step, &findings, answer.as_ref())
-        && !(has_had_fault && failure.has_wrong_items());
+        && !(has_had_fault && failure.has_wrong_items())
+        && !has_waited_in_vain(session, step);
     let blocking_cause = findings
         .iter()
         .find(|it| blocks_recovery(program, index, step, it))
@@ -85,6 +86,16 @@ pub async fn handle_step_failure(
         session.note(Fact::NotRejected { can_be_watched });
     }
     Err(Stop::Blocked)
+}
+
+/// Whether a long history has spent real time on a backup that was never listed. It would wait as long for each further one.
+fn has_waited_in_vain(session: &Session<'_>, step: &Action) -> bool {
+    let exchange = session.calls.last_exchange.as_ref();
+    session.env.program.takes_detours
+        && !session.env.has_movable_clock()
+        && step.polls()
+        && step.operation() == Some("ListBackups")
+        && exchange.and_then(requested_backups).is_none()
 }
 
 /// Skips a step that needs a value from a failed one. Ends the case unless the step is read-only and is not a polled call.
