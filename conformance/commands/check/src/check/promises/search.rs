@@ -1,7 +1,8 @@
 //! Decides which generated programs try to break the promises.
 //!
 //! Probes find the features that work. The histories of the seed then use those, on the paths that are still open. A history that
-//! damages a path may end there, so it is drawn again without that path.
+//! damages a path may end there, so it is drawn again without that path. On a real clock, histories do not wait for a SYSTEM backup
+//! that is late: they begin without it, and run again with it if it comes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
