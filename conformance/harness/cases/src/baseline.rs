@@ -76,7 +76,6 @@ fn add_finding(
     let is_status = finding.pointer().is_some_and(|it| it.ends_with("Status"));
     let has_failed = is_status && finding.got.string().is_some_and(|it| it == "FAILED");
     let is_incidental = id.is_incidental();
-    let is_relative = is_of_step && trail.relative_steps.contains(&id.position);
     let finding = Arc::new(finding.clone());
     let checked = checks.entry(id).or_default();
     let (admitted, tier) = if is_blocking {
@@ -85,12 +84,10 @@ fn add_finding(
         (Loss::All, tier.min(Tier::Behaviour))
     } else if has_failed {
         (Loss::Part, tier.min(Tier::Behaviour))
-    } else if is_relative {
-        (Loss::Nothing, tier)
     } else {
         return places::add(checked, &finding, tier, trail, is_incidental);
     };
-    // A step that admits a loss is wrong as a whole, and so is one whose single items cannot be compared between builds.
+    // A step that admits a loss is wrong as a whole.
     checked.admitted = checked.admitted.max(admitted);
     let part = None;
     checked.add(

@@ -37,6 +37,7 @@ pub use differences::{
 pub(crate) use differences::{is_unknown_member, row_of_member};
 pub use doubts::{Proviso, is_allowed};
 pub(crate) use loss::rule_of_loss;
+pub use request::{RequestFlaw, flaws_of};
 pub use weight::{Strictness, Weight};
 
 use std::sync::LazyLock;

@@ -5,6 +5,7 @@
 //! | module | job |
 //! | --- | --- |
 //! | `title` | says in one sentence what was seen |
+//! | `sides` | words what was expected, and what came |
 //! | `told` | keeps the calls that the journal has found relevant |
 //! | `calls` | chooses the events among them, by the key of the wrong item (`keys`) |
 //! | `clock` | converts timestamps to the times of the story |
@@ -14,6 +15,7 @@ mod calls;
 mod clock;
 mod file;
 mod keys;
+mod sides;
 mod title;
 mod told;
 
@@ -24,6 +26,7 @@ use crate::words;
 pub(crate) use calls::{Earlier, Last, StoryCalls, StoryItem, StoryWrite};
 pub(crate) use clock::StoryClock;
 pub use file::S3File;
+pub use sides::expected;
 pub use title::{title, title_of_earlier_cause, wrong_items};
 pub(crate) use told::EarlierCause;
 pub use told::Told;
@@ -58,22 +61,6 @@ pub fn events(finding: &Finding) -> Vec<Event> {
     vec![Event::new(0.0, operation, &plain::request_text(body))]
 }
 
-/// The text of a story's `expected` line. It leaves out the id of the clause (the rule of DynamoDB), which has a line of its own.
-pub fn expected(finding: &Finding) -> String {
-    if let Some(EarlierCause::FailedCreation { operation, .. }) = earlier_cause(finding) {
-        return format!("{operation} to make the table");
-    }
-    let finding = Finding {
-        clause: None,
-        ..finding.clone()
-    };
-    match field_of_manifest(&finding) {
-        Some(_) if finding.assertion.is_some() => words::wanted(&finding),
-        Some(field) => format!("the true {field} of each file"),
-        None => words::wanted_at_place(&finding),
-    }
-}
-
 fn earlier_cause(finding: &Finding) -> Option<&EarlierCause> {
     finding.told.as_ref()?.cause.as_ref()
 }
@@ -87,31 +74,6 @@ pub fn error_of_creation(finding: &Finding) -> Option<String> {
         }
         EarlierCause::FailedCreation { error, message, .. } => Some(format!("{error}: {message}")),
         EarlierCause::DeletedBackup => None,
-    }
-}
-
-/// The text of a story's `got` line.
-fn got(finding: &Finding) -> String {
-    if let Some(error) = error_of_creation(finding) {
-        return error;
-    }
-    let got = words::got_alone(finding);
-    match field_of_manifest(finding) {
-        Some(_) if finding.assertion.is_none() => format!("another for {got}"),
-        _ => got,
-    }
-}
-
-/// If a finding says that a manifest of an export disagrees with the files: the name of the wrong field, as users know it. An `export`
-/// step sums up the files in one JSON document, which lists such contradictions under `/wrong/md5s`, `/wrong/etags` and so on.
-fn field_of_manifest(finding: &Finding) -> Option<&'static str> {
-    let within_wrong = finding.pointer()?.strip_prefix("/wrong/")?;
-    match within_wrong.split('/').next()? {
-        "md5s" => Some("md5Checksum"),
-        "etags" => Some("etag"),
-        "counts" => Some("itemCount"),
-        "checksums" => Some("MD5"),
-        _ => None,
     }
 }
 
@@ -137,7 +99,7 @@ pub fn of(finding: &Finding) -> Story {
     let finding = &*finding.narrowed();
     let mut story = Story::new(severity(finding), title(finding));
     story.events = events(finding);
-    let mut sides = [expected(finding), got(finding)];
+    let mut sides = [expected(finding), sides::got(finding)];
     if let Some(told) = finding.told.as_ref().filter(|_| !finding.got.is_error()) {
         sides = told.clock.with_moments(sides);
     }
@@ -151,8 +113,10 @@ pub fn of(finding: &Finding) -> Story {
         story.fact("seen", &plain::text(&why));
     }
     // The service's output is shown only if it may explain something. With an ordinary response, it is just a log of requests.
-    let is_server_error = finding.got.reply().is_some_and(|it| it.status >= 500);
-    if is_server_error || story.severity == Severity::Crash || finding.insight.is_some() {
+    if finding.got.is_server_error()
+        || story.severity == Severity::Crash
+        || finding.insight.is_some()
+    {
         for line in last_printed_lines(&finding.printed, story.severity == Severity::Crash) {
             story.fact("printed", line.trim());
         }

@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::Case;
 use lookback_cases::finding::Findings;
+use lookback_cases::knowledge::RequestFlaw;
 use lookback_cases::program::{Program, build};
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_reference::Choices;
@@ -54,6 +55,8 @@ impl OracleError {
 pub struct Rejections {
     /// The message with which the model rejects the final check, if it does.
     pub message_of_check: Option<String>,
+    /// What is wrong with that request by itself. The message names only the first.
+    pub flaws_of_check: Vec<RequestFlaw>,
     /// Whether an import ends as FAILED on the model.
     pub has_failed_job: bool,
 }
@@ -69,10 +72,12 @@ impl Rejections {
             .collect()
     }
 
-    /// Whether the model accepts or rejects the final check as it did in `earlier`, and no import fails now if none did then.
+    /// Whether the model accepts or rejects the final check as it did in `earlier`, for no further reason, and no import fails now if none did then.
     pub fn are_no_worse_than(&self, earlier: &Self) -> bool {
         let has_new_failed_job = self.has_failed_job && !earlier.has_failed_job;
-        self.stable_words() == earlier.stable_words() && !has_new_failed_job
+        let mut flaws = self.flaws_of_check.iter();
+        let has_new_flaw = flaws.any(|it| !earlier.flaws_of_check.contains(it));
+        self.stable_words() == earlier.stable_words() && !has_new_flaw && !has_new_failed_job
     }
 }
 

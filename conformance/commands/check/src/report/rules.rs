@@ -17,8 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing;
-use lookback_cases::finding::{Finding, Kind, RecoveryPath, Tier, Verdict};
-use lookback_cases::knowledge::{rule_of_finding, rule_of_operation};
+use lookback_cases::finding::{Finding, Insight, Kind, Place, RecoveryPath, Tier, Verdict};
+use lookback_cases::knowledge::{rule_of_files, rule_of_finding, rule_of_operation};
 use lookback_cases::program::flattened;
 use lookback_cases::verdict::reason::ReasonKind;
 use lookback_cases::{story, words};
@@ -95,6 +95,10 @@ fn findings(run: &CaseReport) -> Vec<&Finding> {
         findings.extend(&run.trail.further_findings);
     }
     findings.retain(|it| it.tier().is_some());
+    // An error page is no second defect for not being JSON.
+    let rejected = findings.iter().filter(|it| it.is_wrong_status_or_error());
+    let rejected = Vec::from_iter(rejected.map(|it| it.step.clone()));
+    findings.retain(|it| it.place != Place::Body || !rejected.contains(&it.step));
     // Items that have not come back only follow from another finding, if there is one.
     if findings.iter().any(|it| it.kind != Kind::NotReturned) {
         findings.retain(|it| it.kind != Kind::NotReturned);
@@ -121,7 +125,7 @@ impl<'a> Judge<'a> {
         let cited = rule_of_finding(finding, &of_case);
         let clause = match self.is_of_prerequisite(case, finding) {
             true => cited.or_else(|| rule_of_operation(finding.operation())),
-            false if finding.shows_wrong_items() => None,
+            false if finding.shows_wrong_items() => rule_of_files(finding),
             // A wrong field has a rule of its own, even if that is none of this path.
             false => cited.filter(|it| self.rule(it).is_some() || finding.pointer().is_some()),
         };
@@ -214,6 +218,10 @@ impl Defect<'_> {
     /// Whether `other` can be the same defect, so that its repair may well repair that too.
     fn explains(&self, other: &Self) -> bool {
         let (own, theirs) = (self.finding.narrowed(), other.finding.narrowed());
+        // A step that polls and one that reads the files word a failed job differently.
+        if matches!(own.insight, Some(Insight::Failure { .. })) && own.insight == theirs.insight {
+            return true;
+        }
         if words::cause(&own) != words::cause(&theirs) {
             return false;
         }
@@ -243,10 +251,10 @@ impl Defect<'_> {
         story
     }
 
-    /// One line. Only the case can say what was wrong with a request.
+    /// One line. Only the case can say what was wrong with a request, or why it expects a particular value.
     fn words(&self) -> String {
         let title = story::title(self.finding);
-        match self.is_of_refusal() {
+        match self.is_of_refusal() || self.finding.asserted.is_some() {
             true => format!("{title} ({})", self.case.title),
             false => title,
         }

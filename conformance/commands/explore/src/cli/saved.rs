@@ -110,8 +110,11 @@ impl Failures {
                 failure.add_saved_case(saver);
             }
             let story = failure.into_story(args, corpus, command);
-            let has_new_title = stories.iter().all(|it| it.title != story.title);
-            if args.verbose || has_new_title {
+            // One response may differ in several places, such as its Items and its Count.
+            let is_repeated = |it: &Story| {
+                it.title == story.title && (!args.verbose || it.events == story.events)
+            };
+            if !stories.iter().any(is_repeated) {
                 stories.push(story);
             }
         }

@@ -39,11 +39,13 @@ pub fn is_selective(request: &str) -> bool {
         .any(|it| request.contains(&format!("\"{it}\":")))
 }
 
-/// Whether the items were already wrong before the path of their step got them.
-fn is_inherited(finding: &Finding, trail: &Trail) -> bool {
-    let blamed = finding.blamed;
-    let own = trail.paths.get(&finding.step.position);
-    own.is_some_and(|own| blamed.is_live_table() || blamed.path().is_some_and(|it| it != *own))
+/// Whether wrong items only repeat an earlier defect: they were wrong before the path of their step got them, or the step expects what
+/// earlier responses have had.
+fn is_derived(finding: &Finding, trail: &Trail) -> bool {
+    let (blamed, position) = (finding.blamed, &finding.step.position);
+    let is_other = |own| blamed.is_live_table() || blamed.path().is_some_and(|it| it != own);
+    trail.paths.get(position).copied().is_some_and(is_other)
+        || trail.relative_steps.contains(position)
 }
 
 /// Adds each place at which a finding is wrong.
@@ -69,11 +71,9 @@ pub(super) fn add(
         if !address.is_empty() {
             address.insert(0, ITEMS.to_owned());
         }
-        let row = match part.damage {
-            Damage::Missing | Damage::Changed if is_inherited(finding, trail) => {
-                of_item(ITEM_DEPTH, Damage::Inherited)
-            }
-            damage => of_item(ITEM_DEPTH, damage),
+        let row = match is_derived(finding, trail) {
+            true => BaselineRow::Derived,
+            false => of_item(ITEM_DEPTH, part.damage),
         };
         checked.add(address, row, tier, defect(Some(position)));
     }

@@ -64,6 +64,16 @@ impl<D> CheckResults<D> {
         steps.all(|it| self.checks.contains_key(&CheckId::of_step(&it.position)))
     }
 
+    /// Whether both runs are wrong in the same places, whatever is blamed for that.
+    pub fn is_wrong_like(&self, other: &Self) -> bool {
+        self.wrong_places().eq(other.wrong_places())
+    }
+
+    fn wrong_places(&self) -> impl Iterator<Item = (&CheckId, &table::Address)> {
+        let checks = self.checks.iter();
+        checks.flat_map(|(id, it)| it.addresses().map(move |address| (id, address)))
+    }
+
     /// This run's result of the check that `other` has made, if it has done the same work.
     fn result<'a>(&'a self, id: &CheckId, other: &Self) -> Option<&'a CheckedResult<D>> {
         let is_same_work = self.omitted == other.omitted || id.position.is_empty();

@@ -125,6 +125,21 @@ fn other_wrong_items_are_reported_and_blame_plays_no_part() {
 }
 
 #[test]
+fn a_repaired_path_may_uncover_what_its_source_has_wrong() {
+    let restored = |found, blamed| {
+        run_of(vec![items(found, blamed)], |trail| {
+            let path = RecoveryPath::Backup;
+            trail.paths.insert("steps/0".to_owned(), path);
+        })
+    };
+    let passes_on = restored("a1 b1", Blamed::LiveTable);
+    assert!(!is_worse(&restored("a2 b1 c1", BACKUP), &passes_on));
+    assert!(is_worse(&restored("a1 b1 c1", BACKUP), &passes_on));
+    let loses = restored("a1 b1", BACKUP);
+    assert!(is_worse(&restored("a2 b1 c1", BACKUP), &loses));
+}
+
+#[test]
 fn what_the_baseline_has_not_checked_is_not_right() {
     let change = read("a1 b1", BACKUP);
     let unreached = run_of(Vec::new(), |_| {});

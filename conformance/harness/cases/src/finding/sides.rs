@@ -157,6 +157,10 @@ impl Got {
         }
     }
 
+    pub fn is_server_error(&self) -> bool {
+        self.reply().is_some_and(|it| it.status >= 500)
+    }
+
     pub fn is_error(&self) -> bool {
         self.reply().is_some_and(|it| it.status != 200)
     }

@@ -8,7 +8,7 @@ use crate::knowledge;
 use crate::program::{Action, Program, flattened};
 
 /// The operators that are about the form of a value, whatever its case has done.
-const OPERATORS_OF_FORM: [&str; 3] = ["$type", "$regex", "$any"];
+const OPERATORS_OF_FORM: [&str; 2] = ["$type", "$any"];
 
 pub(super) fn cite(program: &Program, findings: &mut [Finding]) {
     for finding in findings {
@@ -23,6 +23,16 @@ fn clause_of<'p>(program: &'p Program, finding: &Finding) -> Option<&'p str> {
     let mut candidates = steps
         .into_iter()
         .filter(|it| it.label() == finding.step.label);
+    // Any valid request may only prepare its case, unless its step names a clause. A server error says nothing about that clause.
+    let narrowed = finding.narrowed();
+    if narrowed.is_wrong_rejection() && !narrowed.got.is_server_error() {
+        return candidates.find_map(|it| {
+            it.call()?
+                .clause
+                .as_deref()
+                .filter(|_| !program.is_random())
+        });
+    }
     let step = candidates.find(|it| is_about_assertion(it, is_last, finding))?;
     // What a generated program is reported under says nothing about its single steps.
     let is_written = !program.is_random() && !program.kind.is_data_case();
@@ -46,6 +56,7 @@ fn is_about_assertion(step: &Action, is_last: bool, finding: &Finding) -> bool {
     // A poll, and a call whose values later steps use, only prepare what the case is about.
     let prepares = !is_last && (step.polls() || step.bound().next().is_some());
     let is_about_value = match &finding.wanted {
+        Wanted::Operator(name, _) if name == "$regex" => is_last,
         Wanted::Operator(name, _) => !OPERATORS_OF_FORM.contains(&name.as_str()),
         Wanted::Element(_) | Wanted::Elements(..) | Wanted::NoFurtherElement => true,
         // Any other step may assert a literal value in passing.

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use lookback_client::Caller;
-use lookback_protocol::wire::Operation::{CreateTable, DeleteBackup, ListBackups};
+use lookback_protocol::wire::Operation::{self, CreateTable, DeleteBackup, ListBackups};
 use lookback_reporting::story::Event;
 use lookback_reporting::story::plain::{self, TableDefinition};
 use serde_json::Value;
@@ -28,7 +28,7 @@ use crate::json::{Json, elements};
 use crate::program::Program;
 use crate::story::{Earlier, EarlierCause, Last, StoryCalls, StoryItem, StoryWrite, Told};
 
-/// Only this many findings of a case get events.
+/// This many findings of a case get events, and then only the first of each further step, unless the case has bulk data.
 const FINDINGS_MAX: usize = 12;
 /// If at most this many changes precede the failing call, all count as relevant, even those of other tables.
 const UNFILTERED_CHANGES_MAX: usize = 5;
@@ -51,7 +51,11 @@ impl Journal {
         let mut quoted_request = None;
         // A finding without a tier is no defect. It only says that something was not checked.
         let defects = findings.iter_mut().filter(|it| it.tier().is_some());
-        for finding in defects.take(FINDINGS_MAX) {
+        for (number, finding) in defects.enumerate() {
+            if number >= FINDINGS_MAX && (finding.step == previous_step || program.has_bulk_data())
+            {
+                continue;
+            }
             // Only the first finding of a step quotes its request, so later findings of that step reuse the quote.
             if finding.request.is_some() || finding.step != previous_step {
                 previous_step = finding.step.clone();
@@ -127,6 +131,8 @@ struct Choice {
     feeding_steps: BTreeSet<usize>,
     /// Whether the failure is about billing or capacity, so that it matters how a table was defined.
     is_about_billing: bool,
+    /// If the failing call is one of a series of invalid requests: their operation. Those that were rejected explain nothing.
+    invalid_operation: Option<Operation>,
 }
 
 impl Choice {
@@ -145,16 +151,25 @@ impl Choice {
         let input = failing.input();
         let fields = input.fields("").map(|(name, _)| name.as_str());
         let mut subjects = fields.chain(finding.pointer());
+        let is_invalid = matches!(finding.wanted, Wanted::Error(_) | Wanted::Invalid(_));
         Self {
             feeding_steps: feeding_steps(program, &shown),
             is_about_billing: !input.has("KeySchema")
                 && subjects.any(|it| BILLING_WORDS.iter().any(|word| it.contains(word))),
             relevance,
+            invalid_operation: failing
+                .operation()
+                .filter(|_| is_invalid && !program.is_shrunk),
         }
     }
 
     fn is_relevant(&self, change: &TimelineEntry<'_>) -> bool {
-        self.relevance.as_ref().is_none_or(|it| it.includes(change))
+        let is_rejected_sibling = change.error.is_some()
+            && change.fault.is_none()
+            && self
+                .invalid_operation
+                .is_some_and(|it| change.operation() == Some(it));
+        !is_rejected_sibling && self.relevance.as_ref().is_none_or(|it| it.includes(change))
     }
 
     /// Whether a story shows an entry that is no write. Of a read that was repeated, it shows the last try.
@@ -349,6 +364,9 @@ fn last_call(
             at_s: failing.at_s,
             lines: download.map(|(_, file)| Arc::clone(file)),
         };
+    }
+    if ["object", "objects"].contains(&finding.operation()) && failing.is_read() {
+        return Last::Call(Event::new(failing.at_s, "(the bucket is read)", ""));
     }
     let mut remarks = remarks_on_sending(failing);
     if let Some(split) = split {

@@ -159,6 +159,53 @@ pub fn correct_destination(asked: Option<&Value>, description: &mut Value) -> Ve
     differences
 }
 
+/// A kind of file of an export, by its pointers in the document of the step.
+struct ExportFile {
+    name: &'static str,
+    /// This is null unless there is such a file.
+    proof: &'static str,
+    /// The beginnings of the pointers that are about its content.
+    contents: &'static [&'static str],
+}
+
+static EXPORT_FILES: [ExportFile; 3] = [
+    ExportFile {
+        name: "/summary",
+        proof: "/summary_text",
+        contents: &["/summary", "/times", "/sums/summary"],
+    },
+    ExportFile {
+        name: "/files",
+        proof: "/files_text",
+        contents: &["/files", "/sums/files"],
+    },
+    ExportFile {
+        name: "/data",
+        proof: "/data/0",
+        contents: &["/data", "/lines", "/sums/data", "/encryption"],
+    },
+];
+
+/// The kinds of file that an export has not written.
+pub struct AbsentFiles(Vec<&'static ExportFile>);
+
+impl AbsentFiles {
+    pub fn of(document: &Value) -> Self {
+        let is_absent = |it: &&ExportFile| document.pointer(it.proof).is_none_or(Value::is_null);
+        Self(EXPORT_FILES.iter().filter(is_absent).collect())
+    }
+
+    /// Lets a finding about the content of such a file be told as its absence.
+    pub fn explain(&self, finding: &mut Finding) {
+        let pointer = finding.pointer().unwrap_or_default();
+        let has_it = |file: &&&ExportFile| file.contents.iter().any(|it| pointer.starts_with(it));
+        if let Some(file) = self.0.iter().find(has_it) {
+            let absence = Finding::at(file.name, Wanted::words("to exist"), Got::Nothing);
+            finding.plainer = Some(absence.into());
+        }
+    }
+}
+
 /// A difference if part of the export's content could not be read.
 pub fn unread_content(document: &Value) -> Option<Finding> {
     let insight = insight::of_files(document)?;

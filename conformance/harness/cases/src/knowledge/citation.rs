@@ -32,7 +32,18 @@ const RESTORED_INDEXES: &str = "CONSISTENCY-008";
 const SUMMARY_IS_WRITTEN: &str = "EXPORT-FORMAT-012";
 const FILE_MANIFEST: &str = "EXPORT-FORMAT-008";
 
-const FIRST_SERVER_ERROR: u16 = 500;
+/// The rule by which an export has data files.
+const DATA_FILES: &str = "EXPORT-FORMAT-007";
+/// The rule by which backups stay usable without their table.
+const SURVIVAL: &str = "SURVIVAL-001";
+
+/// The operations that use a backup.
+const USES_OF_BACKUPS: [Operation; 4] = [
+    Operation::ListBackups,
+    Operation::DescribeBackup,
+    Operation::RestoreTableFromBackup,
+    Operation::DeleteBackup,
+];
 
 /// The options that decide which items a recovery has, or how they are read.
 const OPTIONS_OF_CONTENT: [&str; 6] = [
@@ -84,13 +95,16 @@ impl NeededCall<'_> {
 /// The rule that a finding breaks, in a case that was not shrunk.
 ///
 /// The description of a table has other rules if the table was restored, and the items of an export have another if it is of an earlier
-/// time. A finding says neither, nor which option has got a valid request rejected. `case_rules` are those that the case is about, and only choose between those rows.
+/// time. A finding says neither, nor whether its table has a time to live, nor which option has got a valid request rejected. `case_rules` are those that the case is about, and only choose between those rows.
 pub fn rule_of_finding<'f>(finding: &'f Finding, case_rules: &[&str]) -> Option<&'f str> {
     let citation = Citation::new(finding, &[]);
     let of_restored_table = citation.rule_of_restored_table();
     let is_of_export = citation.path_of_wrong_items() == Some(RecoveryPath::Export);
     let of_earlier_export = (is_of_export && finding.insight.is_none()).then_some(TIME_OF_EXPORT);
-    let mut special_rules = (of_restored_table.into_iter().chain(of_earlier_export))
+    let of_expiry = (citation.rule() == Some(DURABLE_WRITES)).then_some(EXPIRY);
+    let mut special_rules = [of_restored_table, of_earlier_export, of_expiry]
+        .into_iter()
+        .flatten()
         .chain(citation.rules_of_rejected_options());
     citation
         .own_rule()
@@ -344,11 +358,16 @@ impl<'f, 'c> Citation<'f, 'c> {
         };
         let reply = self.finding.got.reply()?;
         let found = match &reply.error {
-            _ if reply.status >= FIRST_SERVER_ERROR => AnswerKind::ServerError,
+            _ if self.finding.got.is_server_error() => AnswerKind::ServerError,
             Some(error) => AnswerKind::Rejected(error),
             None if self.finding.got.is_error() => AnswerKind::Rejected(""),
             None => AnswerKind::Accepted,
         };
+        if expected == AnswerKind::Accepted
+            && let Some(rule) = self.rule_of_failed_operation(found)
+        {
+            return Some(rule);
+        }
         let call = DifferingRequest {
             operation: self.operation,
             request: &self.request,
@@ -359,9 +378,26 @@ impl<'f, 'c> Citation<'f, 'c> {
         rule.filter(|it| !super::is_wording(it))
     }
 
+    /// The rule that a valid request breaks if its error is not about any of its options.
+    ///
+    /// A check may keep an option only because it expects something of the response, so a minimal case does not show that an option is to
+    /// blame. Requests about items are shrunk without their expectations.
+    fn rule_of_failed_operation(&self, found: AnswerKind<'_>) -> Option<&'static str> {
+        let uses_backup = USES_OF_BACKUPS.iter().any(|it| it.name() == self.operation);
+        let is_not_found =
+            matches!(found, AnswerKind::Rejected(it) if it.ends_with("NotFoundException"));
+        if is_not_found && uses_backup && self.needs(Operation::DeleteTable) {
+            return Some(SURVIVAL);
+        }
+        let is_of_operation = is_not_found || found == AnswerKind::ServerError;
+        rule_of_operation(self.operation)
+            .filter(|_| is_of_operation && !is_about_items(self.operation))
+    }
+
     /// If a valid request was rejected, the rules of its options.
     fn rules_of_rejected_options(&self) -> Vec<&'static str> {
-        if !self.finding.narrowed().is_wrong_rejection() {
+        let finding = self.finding.narrowed();
+        if !finding.is_wrong_rejection() || finding.got.is_server_error() {
             return Vec::new();
         }
         let options = Survey::of(self.operation, &self.request).rows_of_options(self.operation);
@@ -411,11 +447,12 @@ impl<'f, 'c> Citation<'f, 'c> {
 
 /// The rule of the field of a manifest that a finding is about. `None` if no manifest has such a field.
 pub(super) fn rule_of_manifest(finding: &Finding) -> Option<&'static str> {
-    let pointer = finding.wildcard_pointer()?.replace("/*", "");
+    let pointer = finding.narrowed().wildcard_pointer()?.replace("/*", "");
     let path = pointer.strip_prefix('/')?;
     match path {
         "summary" => return Some(SUMMARY_IS_WRITTEN),
         "files" => return Some(FILE_MANIFEST),
+        "data" if finding.narrowed().got == Got::Nothing => return Some(DATA_FILES),
         _ => {}
     }
     let files = ["manifest-summary.json", "manifest-files.json"].into_iter();

@@ -46,8 +46,8 @@ pub(super) enum Irregularity {
 }
 
 /// Why no service may accept a request, whatever its tables have.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum RequestFlaw {
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RequestFlaw {
     /// The name of a row in the section `faults`.
     Named(&'static str),
     /// The path of the member that is wrong.
@@ -186,27 +186,35 @@ impl<'r> Survey<'r> {
 
     /// The first fault of the `request` that was surveyed.
     pub fn fault(&self, operation: &str, request: &Value) -> Option<RequestFlaw> {
-        let parsed = Request::parse(
-            Operation::from_name(operation)?,
-            request.to_string().as_bytes(),
-        );
+        self.faults(operation, request).into_iter().next()
+    }
+
+    fn faults(&self, operation: &str, request: &Value) -> Vec<RequestFlaw> {
+        let Some(operation) = Operation::from_name(operation) else {
+            return Vec::new();
+        };
+        let mut faults = Vec::new();
+        let parsed = Request::parse(operation, request.to_string().as_bytes());
         if parsed.is_err_and(|it| it.code == ErrorCode::ValidationException) {
-            return Some(RequestFlaw::Named("constraint"));
+            faults.push(RequestFlaw::Named("constraint"));
         }
-        let mut values = self.attribute_values.iter();
-        if let Some(name) = values.find_map(|it| fault_of_value(it)) {
-            return Some(RequestFlaw::Named(name));
-        }
+        let values = self.attribute_values.iter();
+        faults.extend(values.filter_map(|it| fault_of_value(it).map(RequestFlaw::Named)));
         for (path, structure) in &self.structures {
             if is_too_large(structure.at("Item")) {
-                return Some(RequestFlaw::Named("size"));
+                faults.push(RequestFlaw::Named("size"));
             }
             if let Some(name) = member_with_wrong_expression(structure) {
-                return Some(RequestFlaw::Member(joined(path, name)));
+                faults.push(RequestFlaw::Member(joined(path, name)));
             }
         }
-        None
+        faults
     }
+}
+
+/// All that makes a request invalid on any table. The reference model stops at the first.
+pub fn flaws_of(operation: &str, request: &Value) -> Vec<RequestFlaw> {
+    Survey::of(operation, request).faults(operation, request)
 }
 
 fn spells_flag(value: &Value) -> bool {

@@ -44,6 +44,7 @@ impl Added {
     pub const OPPOSITE_CONDITION: Self = Self("tries_opposite_condition");
     pub const EARLY_LAG: Self = Self("measures_lag_early");
     pub const PAST_UNOFFERED: Self = Self("omits_unoffered_call");
+    pub const ONLY_REQUESTED_BACKUPS: Self = Self("ignores_other_backups");
 }
 
 impl JournalWriter {

@@ -170,8 +170,7 @@ fn title_of_failed_job(finding: &Finding) -> Option<String> {
     if finding.blamed.is_live_table() {
         return None;
     }
-    let is_export =
-        finding.step.kind == StepKind::Export || finding.operation() == "DescribeExport";
+    let is_export = finding.step.kind == StepKind::Export || finding.operation().contains("Export");
     let job = if is_export { "export" } else { "import" };
     if code.is_empty() {
         return Some(format!("an {job} ends as FAILED"));
@@ -249,8 +248,8 @@ fn wrong_field_of_response(finding: &Finding) -> Option<String> {
 fn title_of_objects(finding: &Finding) -> Option<String> {
     let title = match (finding.operation(), &finding.got) {
         ("objects", _) => "the bucket has other objects than DynamoDB writes",
-        ("object", Got::Nothing | Got::Reply(_)) => "an object is missing from S3",
-        ("object", _) => "an object in S3 is missing, or is not as DynamoDB writes it",
+        ("object", Got::Phrase(_) | Got::Reply(_)) => "an object is missing from S3",
+        ("object", _) => "an object in S3 is not as DynamoDB writes it",
         _ => return None,
     };
     Some(title.to_owned())
@@ -343,9 +342,11 @@ fn title_of_export_files(finding: &Finding) -> Option<String> {
         ["wrong", "counts"] => "manifest-files.json has a wrong itemCount".to_owned(),
         ["wrong", "checksums"] => "a manifest has no file with its MD5".to_owned(),
         ["wrong", ..] => "a data file of an export cannot be read".to_owned(),
-        [manifest @ ("summary" | "files")] => {
-            format!("an export lacks manifest-{manifest}.json, or it is malformed")
+        [manifest @ ("summary" | "files")] if finding.got == Got::Nothing => {
+            format!("an export has no manifest-{manifest}.json")
         }
+        [manifest @ ("summary" | "files")] => format!("manifest-{manifest}.json is malformed"),
+        ["data"] if finding.got == Got::Nothing => "an export has no data file".to_owned(),
         ["summary_text"] => "manifest-summary.json is not written as DynamoDB writes it".to_owned(),
         ["files_text"] => "manifest-files.json is not written as DynamoDB writes it".to_owned(),
         ["summary" | "times", ..] => format!("manifest-summary.json has {how}"),

@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | the items that a table or an index holds, or a recovery brings back | it has lost what the baseline has right, or has more wrong items; among equally many, more wrong places |
 //! | the result set of any other read | the baseline's is right, and its own is not |
+//! | what only follows from other items: a cursor, or an item that a recovery has passed on as it got it | the baseline has it right, and the change still has all the baseline's wrong items |
 //! | any other field, and whether a request is rejected | the baseline has it right, and the change has not |
 //!
 //! A loss is never paid for by a repair, whether it is that of an item, an attribute or an element. No row pays for another. What is wrong as a whole is wrong in every place below it: a build that lacks an item is not right
@@ -25,7 +26,8 @@ pub enum BaselineRow {
         damage: Damage,
     },
     ResultSet,
-    /// A field that follows from the returned items, such as a cursor. Beside other wrong items it is right only by luck.
+    /// It follows from other items, and is no defect of its own check. A build with wrong items may have it right by luck, so their repair
+    /// may uncover it.
     Derived,
     Field,
 }
@@ -36,8 +38,6 @@ pub enum Damage {
     Missing,
     /// It has another value.
     Changed,
-    /// It was missing or changed before the recovery that shows it. A recovery with a defect of its own may hide that.
-    Inherited,
     /// Nothing is lost by it, as by an extra or a repeated one.
     Other,
 }
@@ -122,6 +122,10 @@ impl<T: Copy + Ord, D> Checked<T, D> {
 
     pub fn is_wrong(&self) -> bool {
         !self.wrong.is_empty()
+    }
+
+    pub fn addresses(&self) -> impl Iterator<Item = &Address> {
+        self.wrong.keys()
     }
 
     pub fn at(&self, address: &[String]) -> Option<&D> {
@@ -236,19 +240,11 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
     fn is_lost_beside(&self, other: &Checked<T, D>, address: &[String], row: BaselineRow) -> bool {
         let whole = address.split_last().map_or(address, |(_, whole)| whole);
         match row {
-            BaselineRow::Item {
-                depth,
-                damage: Damage::Inherited,
-            } => {
-                let item = address.get(..depth).unwrap_or(address);
-                let mut from_item = other.wrong.range(item.to_vec()..);
-                !self.is_wrong_at(other, item)
-                    && !from_item.next().is_some_and(|(it, _)| it.starts_with(item))
-            }
             // A wrong value is more than none.
             _ if row.is_missing() => {
+                let may_lack = |it: BaselineRow| it.is_missing() || it == BaselineRow::Derived;
                 let of_other = other.wrong.get(address);
-                !self.is_wrong_at(other, whole) && !of_other.is_some_and(|it| it.row.is_missing())
+                !self.is_wrong_at(other, whole) && !of_other.is_some_and(|it| may_lack(it.row))
             }
             BaselineRow::Item {
                 damage: Damage::Changed,
@@ -300,8 +296,9 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
         own: &'a Checked<T, D>,
         other: &'a Checked<T, D>,
     ) -> Vec<Regression<'a, T, D>> {
-        let [own_items, other_items] =
-            [own, other].map(|it| Vec::from_iter(self.places_of_items(it).map(|it| it.0)));
+        let has_repair = self
+            .places(other)
+            .any(|(address, it)| it.row != BaselineRow::Field && own.at(address).is_none());
         let has_wrong_set = self
             .places(other)
             .any(|(_, it)| it.row == BaselineRow::ResultSet);
@@ -311,9 +308,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
                 _ if self.is_wrong_at(other, address) => false,
                 (Respect::WrongItems, BaselineRow::Item { .. })
                 | (Respect::ResultSet, BaselineRow::ResultSet) => true,
-                (Respect::Fields, BaselineRow::Derived) => {
-                    other_items.is_empty() || other_items == own_items
-                }
+                (Respect::Fields, BaselineRow::Derived) => !has_repair,
                 // An error in place of a wrong result set loses nothing that was right.
                 (Respect::Fields, BaselineRow::Field) => !(address.is_empty() && has_wrong_set),
                 _ => false,
@@ -338,7 +333,7 @@ impl BaselineRow {
         matches!(
             self,
             Self::Item {
-                damage: Damage::Missing | Damage::Inherited,
+                damage: Damage::Missing,
                 ..
             }
         )

@@ -122,6 +122,10 @@ pub fn with_recorded_results(
     let message = found.text("message").or(found.text("Message"));
     let rejections = Rejections {
         message_of_check: message.map(str::to_owned),
+        flaws_of_check: match check.operation().filter(|_| message.is_some()) {
+            Some(operation) => lookback_cases::knowledge::flaws_of(operation, check.input()),
+            None => Vec::new(),
+        },
         has_failed_job,
     };
     let Some(valid) = sequence.without(&invalid_writes) else {

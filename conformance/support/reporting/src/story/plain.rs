@@ -19,6 +19,8 @@ use super::truncated::Truncated;
 const STRING_CHARS_MAX: usize = 60;
 /// Of a longer string, this many characters are shown, followed by its size.
 const CUT_STRING_CHARS: usize = 20;
+/// The same limit for the name of a field, and for a text of a request that is neither an item's nor an expression.
+const FIELD_CHARS_MAX: usize = 200;
 /// DynamoDB keeps 38 digits, so a longer number than this consists largely of zeros.
 const NUMBER_CHARS_MAX: usize = 50;
 
@@ -57,10 +59,12 @@ static LONG_NAME: LazyLock<Option<Regex>> = LazyLock::new(|| {
     // The short name says what kind of job it is, so a word before the ARN that says the same is replaced too.
     let leading_word = "(?:backup |export )?";
     let table = format!(r"arn:aws:dynamodb:[\w-]*:\d*:table/(?:{run_prefix})?(?<table>[\w.-]+)");
+    // A service may put a whole ARN where the name of the table belongs.
+    let outer = r"(?<outer>arn:aws:dynamodb:[\w-]*:\d*:table/)?";
     let job = r"(?:/(?<job>backup|export|import)/[\w-]+)?";
     let variable = r"\$\{(?<variable>\w+)(?<arn_suffix>\.arn)?\}";
     Regex::new(&format!(
-        "{leading_word}{table}{job}|{run_prefix}|{variable}"
+        "{leading_word}{outer}{table}{job}|{run_prefix}|{variable}"
     ))
     .ok()
 });
@@ -109,7 +113,8 @@ fn short_name(found: &Captures<'_>) -> String {
     let group = |name: &str| found.name(name).map(|it| it.as_str());
     if let Some(table) = group("table") {
         let kind = group("job").unwrap_or("ARN");
-        return format!("<{kind} of {table}>");
+        let outer = group("outer").unwrap_or_default();
+        return format!("{outer}<{kind} of {table}>");
     }
     match group("variable") {
         Some(variable) if group("arn_suffix").is_some() => format!("<ARN of {variable}>"),
@@ -120,7 +125,7 @@ fn short_name(found: &Captures<'_>) -> String {
 }
 
 /// Like [`text`], but backups, exports and imports keep their ids, as in `<backup 01-a of music>`.
-pub(super) fn text_with_ids(raw: &str) -> String {
+pub fn text_with_ids(raw: &str) -> String {
     let Some(pattern) = LONG_NAME.as_ref() else {
         return text(raw);
     };
@@ -248,7 +253,7 @@ fn object(fields: &Map<String, Value>) -> String {
 /// The name of a field, in quotes only if it has unusual characters.
 fn field_name(name: &str) -> String {
     let is_usual = |it: char| it.is_ascii_alphanumeric() || "_-#:$".contains(it);
-    if !name.is_empty() && name.chars().all(is_usual) {
+    if (1..=FIELD_CHARS_MAX).contains(&name.len()) && name.chars().all(is_usual) {
         name.to_owned()
     } else {
         quoted(&names(name))
@@ -286,7 +291,7 @@ fn pattern(operator: &str, argument: &Value) -> Option<String> {
     Some(match (operator, argument) {
         ("$any", Value::Bool(_)) => "anything".to_owned(),
         ("$type", Value::String(kind)) => format!("any {kind}"),
-        ("$regex", Value::String(regex)) => format!("a text with /{regex}/"),
+        ("$regex", Value::String(regex)) => matching(regex),
         ("$one_of", Value::Array(list)) => each(list).join(" or "),
         ("$all", Value::Array(list)) => {
             let mut demands = each(list);
@@ -304,6 +309,14 @@ fn pattern(operator: &str, argument: &Value) -> Option<String> {
         ("$near", Value::Array(parts)) => each(parts).join(" give or take "),
         _ => return None,
     })
+}
+
+/// What a regular expression demands, in words.
+pub fn matching(regex: &str) -> String {
+    match regex {
+        "." | ".+" => "any text".to_owned(),
+        _ => format!("a text that matches `{regex}`"),
+    }
 }
 
 /// What fails to match a pattern, in words, and without a double negative.
@@ -447,6 +460,9 @@ fn request_field(
             FieldKind::Subject(_) | FieldKind::KeyOrItem
         );
     match content {
+        Value::String(text) if text.len() > FIELD_CHARS_MAX && !name.ends_with("Expression") => {
+            format!("{name}={}", quoted(&names(text)))
+        }
         Value::String(text) if needs_no_name && !text.is_empty() => text.clone(),
         // The table and the source of an import are shown as if their fields were the request's own.
         Value::Object(fields) if IMPORT_PARTS.contains(&name) && !fields.is_empty() => {

@@ -71,6 +71,11 @@ fn differing_checks(runs: [&CaseResult; 2]) -> [Vec<CheckId>; 2] {
     })
 }
 
+fn is_repetition(first: &CaseResult, second: &CaseResult) -> bool {
+    let [first, second] = [first, second].map(|it| CheckedRun::new(it.clone()).results);
+    first.is_wrong_like(&second)
+}
+
 /// Pairs the results of each case. A case may have run several times.
 fn paired([baseline, change]: BothResults) -> Vec<RunPair<CheckedRun>> {
     let mut of_baseline = BTreeMap::<String, Vec<CaseResult>>::new();
@@ -172,8 +177,9 @@ impl Builds<'_> {
         let [Some(of_baseline), Some(of_change)] = results else {
             return Ok(None);
         };
-        // A defect that comes and goes stays a suspect.
-        if differing_checks([&of_baseline, &of_change]) != differing {
+        // A defect that comes and goes stays a suspect. The blame alone may end a difference too.
+        let has_recurred = is_repetition(before, &of_baseline) && is_repetition(now, &of_change);
+        if !has_recurred && differing_checks([&of_baseline, &of_change]) != differing {
             return Ok(None);
         }
         Ok(Some([of_baseline, of_change]))

@@ -50,7 +50,7 @@ fn by_reason<'r>(rows: &[&'r RuleRow], answer: RuleAnswer) -> BTreeMap<&'r str, 
 fn line_of_broken_rule(row: &RuleRow) -> String {
     let mut line = row.reason.clone().unwrap_or_default();
     if let more @ 1.. = row.stories.len().saturating_sub(1) {
-        line += &format!(" (and {})", counted(more, "more defect"));
+        line += &format!(" (and {})", counted(more, "more failure"));
     }
     if row.is_weak {
         line += " (weak evidence)";
@@ -114,7 +114,7 @@ pub fn text(
         foot.line(std::mem::take(&mut label), &line);
     }
     if let untold @ 1.. = stories.len().saturating_sub(told_count) {
-        let stories = counted(untold, "more defect");
+        let stories = counted(untold, "more failure");
         foot.line("details", &format!("--verbose tells {stories} in this way"));
     }
     let cases = counted(report.cases.len(), "case");

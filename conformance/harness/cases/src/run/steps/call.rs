@@ -4,7 +4,7 @@ use lookback_client::pagination::short_page::ShortPage;
 use lookback_client::{Caller, Request};
 use serde_json::Value;
 
-use super::continuation::requested_backups;
+use super::continuation::{lists_backup, requested_backups};
 use super::early_expiry::{note_early_expiries, stop_after_early_expiry};
 use super::expiry_control::judge_unmet_precondition;
 use super::generated::invalid_case;
@@ -82,7 +82,7 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
         Some(exchange) if session.env.program.takes_detours => requested_backups(exchange),
         _ => None,
     };
-    let answer = requested.unwrap_or(answer);
+    let answer = requested.filter(lists_backup).unwrap_or(answer);
     session.bind(&step.bind, &answer, step.observe)
 }
 

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::files::into_answer;
 use crate::finding::{Finding, Tier, reads_items};
-use crate::json::anywhere;
+use crate::json::{Json as _, anywhere};
 use crate::program::Action;
 use crate::run::Answer;
 
@@ -69,8 +69,8 @@ pub(super) fn can_continue_after(
     }
 }
 
-/// The backups of a listing that are what it asked for, if there are any. A case that went on with another one would blame the
-/// path for returning its items.
+/// A listing of backups without those that its request rules out. A case that went on with one of those would judge its path by the items
+/// of another. `None` for any other response.
 pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
     if request.operation != "ListBackups" {
         return None;
@@ -78,15 +78,27 @@ pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -
     let mut body = answer.as_ref()?.json.clone()?;
     let summaries = body.get_mut("BackupSummaries")?.as_array_mut()?;
     let input: Value = serde_json::from_slice(&request.body).ok()?;
+    summaries.retain(|summary| is_requested(summary, &input));
+    Some(into_answer(body))
+}
+
+pub(super) fn lists_backup(listing: &Answer) -> bool {
+    listing.at("/BackupSummaries/0").is_some()
+}
+
+fn is_requested(summary: &Value, input: &Value) -> bool {
+    let sides = |field| input.text(field).zip(summary.text(field));
+    let has_type = sides("BackupType").is_none_or(|(asked, own)| asked == "ALL" || asked == own);
+    // The table may be given by its ARN.
+    let has_table =
+        sides("TableName").is_none_or(|(asked, own)| asked.rsplit('/').next() == Some(own));
     let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
-    let created_s = |it: &Value| it.get("BackupCreationDateTime")?.as_f64();
-    summaries.retain(|summary| {
-        let matches = |field| input.get(field).is_none() || input.get(field) == summary.get(field);
-        let times_s = created_s(summary).zip(since_s);
-        let is_recent = times_s.is_none_or(|(created_s, since_s)| created_s >= since_s.floor());
-        is_recent && matches("BackupType") && matches("TableName")
-    });
-    (!summaries.is_empty()).then(|| into_answer(body))
+    let created_s = summary
+        .get("BackupCreationDateTime")
+        .and_then(Value::as_f64);
+    let times_s = created_s.zip(since_s);
+    let is_recent = times_s.is_none_or(|(created_s, since_s)| created_s >= since_s.floor());
+    has_type && has_table && is_recent
 }
 
 fn has_transient_status(value: &Value) -> bool {

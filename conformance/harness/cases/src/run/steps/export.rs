@@ -105,9 +105,13 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
         return Err(fail_on_files(session, files(document), differences));
     }
     let unread = unread.map(|difference| (difference, files(document.clone())));
+    let absent = export_files::AbsentFiles::of(&document);
     let mut checked = check_s3_data(session, document, &step.expect, &step.bind).await;
-    if is_readable && let Err(Stop::Fail(findings)) = &mut checked {
-        indirect::of_pattern(session.transcript(), arn, findings);
+    if let Err(Stop::Fail(findings)) = &mut checked {
+        findings.0.iter_mut().for_each(|it| absent.explain(it));
+        if is_readable {
+            indirect::of_pattern(session.transcript(), arn, findings);
+        }
     }
     checked?;
     // An empty list or `lack` would otherwise hold for an export that could not be read.

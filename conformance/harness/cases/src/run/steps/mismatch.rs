@@ -4,7 +4,7 @@
 //! awaited state was not reached, or a write needs a value that the service did not return.
 
 use super::aftermath;
-use super::continuation::{can_continue_after, is_read, requested_backups};
+use super::continuation::{can_continue_after, is_read, lists_backup, requested_backups};
 use super::failed_import::explain_by_import;
 use crate::case::paths::compares_data;
 use crate::program::Action;
@@ -17,6 +17,7 @@ use crate::run::Answer;
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::repeat_read;
 use crate::run::observe::variables::nothing_to_bind;
+use crate::stored::recording::Added;
 use crate::words;
 
 /// Blames and records the failure of a step. Returns `Ok` if the case can continue.
@@ -69,7 +70,15 @@ pub async fn handle_step_failure(
     if continues {
         let exchange = session.calls.last_exchange.as_ref();
         let requested = exchange.and_then(requested_backups);
-        bind_usable_values(session, step, requested.or(answer).as_ref(), &mut failure);
+        let has_only_others = answer.as_ref().is_some_and(lists_backup)
+            && requested.as_ref().is_some_and(|it| !lists_backup(it));
+        let journal = session.env.journal;
+        if journal.does(Added::ONLY_REQUESTED_BACKUPS, has_only_others) {
+            step.bound().for_each(|(name, _)| unbind(session, name));
+        } else {
+            let usable = requested.filter(lists_backup).or(answer);
+            bind_usable_values(session, step, usable.as_ref(), &mut failure);
+        }
     }
     session.record_mismatch(failure);
     if !continues || items_not_read {
@@ -95,7 +104,7 @@ fn has_waited_in_vain(session: &Session<'_>, step: &Action) -> bool {
         && !session.env.has_movable_clock()
         && step.polls()
         && step.operation() == Some("ListBackups")
-        && exchange.and_then(requested_backups).is_none()
+        && !(exchange.and_then(requested_backups)).is_some_and(|it| lists_backup(&it))
 }
 
 /// Skips a step that needs a value from a failed one. Ends the case unless the step is read-only and is not a polled call.

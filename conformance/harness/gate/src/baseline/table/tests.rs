@@ -1,5 +1,5 @@
-//! A wrong place is a sign and the letters of its address: `-a` is a missing item, `~av` a changed attribute, `+ax` a stray one, `<a` an item that was
-//! lost before its recovery, `?a` a part of a result set, `=c` a derived field and `.f` any other.
+//! A wrong place is a sign and the letters of its address: `-a` is a missing item, `~av` a changed attribute, `+ax` a stray one, `?a` a part of a result
+//! set, `=c` a derived item or field, and `.f` any other field.
 
 use super::*;
 
@@ -15,7 +15,6 @@ fn result(places: &str) -> Checked<(), ()> {
                 damage: match sign {
                     "-" => Damage::Missing,
                     "~" => Damage::Changed,
-                    "<" => Damage::Inherited,
                     _ => Damage::Other,
                 },
             },
@@ -44,9 +43,16 @@ fn each_row_decides_by_itself() {
         ("~av ~bv", "~ax", true),
         ("~ax", "~ax ~ay", true),
         ("~", "-b -c", false),
-        ("~ax ~bx", "<a", false),
-        ("~ax ~bx", "<c", true),
-        ("<a", "-a", false),
+        ("", "=a", true),
+        ("=a", "=a =b", true),
+        ("~ax", "~ax =b", true),
+        ("~ax", "=a", false),
+        ("~ax ~bx", "=c", false),
+        ("~ax", "=b =c", false),
+        ("~ax", "=b -c", true),
+        ("=a", "-a", false),
+        ("=av", "-a", true),
+        ("=a", ".", true),
         ("", "?a", true),
         ("?a", "?b ?c ?d", false),
         ("?a", ".", false),
