@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use lookback_gate::baseline::{Badness, BaselineStanding, table};
 
-use crate::finding::{Aspect, Tier};
+use crate::finding::{Aspect, ReadBy, Tier};
 use crate::verdict::trail::{CheckId, CheckSubject, SentRequests};
 
 pub type CheckedResult<D> = table::Checked<Tier, D>;
@@ -74,10 +74,24 @@ impl<D> CheckResults<D> {
         checks.flat_map(|(id, it)| it.addresses().map(move |address| (id, address)))
     }
 
+    /// Whether a check has asked both builds the same. A run adapts its requests to its build: it leaves out the indexes that are rejected,
+    /// and it queries the largest partition that the Scan of the step has shown.
+    fn has_same_request(&self, id: &CheckId, other: &Self) -> bool {
+        let is_query =
+            matches!(&id.subject, CheckSubject::Read(read, _) if read.by == ReadBy::Query);
+        let scan = CheckId::of_step(&id.position);
+        let [own, others] = [self, other].map(|it| {
+            it.checks
+                .get(&scan)
+                .into_iter()
+                .flat_map(|it| it.addresses())
+        });
+        (self.omitted == other.omitted || id.position.is_empty()) && (!is_query || own.eq(others))
+    }
+
     /// This run's result of the check that `other` has made, if it has done the same work.
     fn result<'a>(&'a self, id: &CheckId, other: &Self) -> Option<&'a CheckedResult<D>> {
-        let is_same_work = self.omitted == other.omitted || id.position.is_empty();
-        if !is_same_work {
+        if !self.has_same_request(id, other) {
             return None;
         }
         if let Some(own) = self.checks.get(id) {

@@ -9,7 +9,9 @@ use serde_json::{Value, json};
 use super::*;
 use crate::blame::tests::compared;
 use crate::equality::key_text;
-use crate::finding::{Blamed, Findings, Got, RecoveryPath, StepId, StepKind, Wanted};
+use crate::finding::{
+    Blamed, Findings, Got, Place, Read, ReadBy, RecoveryPath, StepId, StepKind, Wanted,
+};
 use crate::judge::response;
 use crate::verdict::Trail;
 use crate::verdict::trail::TrailJob;
@@ -137,6 +139,35 @@ fn a_repaired_path_may_uncover_what_its_source_has_wrong() {
     assert!(is_worse(&restored("a1 b1 c1", BACKUP), &passes_on));
     let loses = restored("a1 b1", BACKUP);
     assert!(is_worse(&restored("a2 b1 c1", BACKUP), &loses));
+}
+
+#[test]
+fn a_query_is_compared_only_after_scans_that_agree() {
+    let query = Read {
+        by: ReadBy::Query,
+        index: None,
+    };
+    let run = |scanned, queried| {
+        let (kind, mut findings) = items(scanned, BACKUP);
+        let (_, of_query) = items(queried, Blamed::LiveTable);
+        findings.extend(of_query.into_iter().map(|it| Finding {
+            place: Place::Read(query.clone()),
+            ..it
+        }));
+        run_of(vec![(kind, findings)], |trail| {
+            let id = CheckId {
+                position: "steps/0".to_owned(),
+                subject: CheckSubject::of_read(&query, Default::default()),
+            };
+            trail.note(id, BTreeSet::new());
+        })
+    };
+    let baseline = run("a2 b1 c1", "a1 b1 c1");
+    assert!(is_worse(&baseline, &run("a2 b1 c1", "a1 b1")));
+    assert_eq!(
+        standings(&baseline, &run("a1 b1 c1", "a1 b1")),
+        [BaselineStanding::NewlyVisible]
+    );
 }
 
 #[test]

@@ -75,7 +75,8 @@ pub struct CallStep {
     pub else_unspecified: Option<String>,
     /// A reason. If `expect` or `until` does not hold, the case is unspecified: the behaviour was observed, but is not guaranteed.
     pub not_promised: Option<String>,
-    /// The id of the clause that its expectation checks, which a failure cites. Default: the first of the case.
+    /// The id of the clause that its expectation checks, which a failure cites. Default: the first of the case. The rejection of a valid
+    /// request cites it only if the step names it.
     pub clause: Option<String>,
     /// A comment; it has no effect.
     pub note: Option<String>,

@@ -22,7 +22,7 @@ const REMARKS: [&str; 9] = [
 
 /// The way of running cases. It grows when an unchanged case can find more in an unchanged service; `stored::expectations` then says
 /// what the entries of the earlier revision are still good for.
-const REVISION: u32 = 4;
+const REVISION: u32 = 5;
 
 /// How far the entry of a case can be compared with its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 //! The API says what a member of a response is for, so [the table](crate::knowledge) has the rule of one that is missing or malformed. Why a
 //! request has to be rejected, which entries a listing has, or which value a case has led up to, only the step knows.
 
-use crate::finding::{Finding, Place, Wanted};
+use crate::finding::{Blamed, Finding, Place, Wanted};
 use crate::knowledge;
 use crate::program::{Action, Program, flattened};
 
@@ -20,48 +20,66 @@ fn clause_of<'p>(program: &'p Program, finding: &Finding) -> Option<&'p str> {
     let index = finding.step.index?;
     let steps = flattened(program.steps.get(index..=index)?);
     let is_last = index + 1 == program.steps.len();
+    // What a generated program is reported under says nothing about its single steps.
+    let is_written = !program.is_random() && !program.kind.is_data_case();
     let mut candidates = steps
         .into_iter()
         .filter(|it| it.label() == finding.step.label);
-    // Any valid request may only prepare its case, unless its step names a clause. A server error says nothing about that clause.
-    let narrowed = finding.narrowed();
-    if narrowed.is_wrong_rejection() && !narrowed.got.is_server_error() {
-        return candidates.find_map(|it| {
-            it.call()?
-                .clause
-                .as_deref()
-                .filter(|_| !program.is_random())
-        });
-    }
-    let step = candidates.find(|it| is_about_assertion(it, is_last, finding))?;
-    // What a generated program is reported under says nothing about its single steps.
-    let is_written = !program.is_random() && !program.kind.is_data_case();
-    let own = step.call().and_then(|it| it.clause.as_ref());
+    let step = candidates.find(|step| {
+        let role = match own_clause(step) {
+            Some(_) if is_written => Role::Named,
+            _ if is_last => Role::Last,
+            _ => Role::Earlier,
+        };
+        is_about_assertion(step, role, finding)
+    })?;
     let of_case = program.clauses.iter().filter(|_| is_written);
     let wants_wording = finding.place == Place::Message;
-    let mut clauses = own.into_iter().chain(of_case).map(String::as_str);
-    clauses.find(|it| knowledge::is_wording(it) == wants_wording)
+    let mut clauses = own_clause(step).into_iter().chain(of_case);
+    let clause = clauses.find(|it| knowledge::is_wording(it) == wants_wording)?;
+    Some(clause)
 }
 
-fn is_about_assertion(step: &Action, is_last: bool, finding: &Finding) -> bool {
+fn own_clause(step: &Action) -> Option<&String> {
+    step.call()?.clause.as_ref()
+}
+
+/// How sure it is that a step does more than prepare its case.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    Earlier,
+    Last,
+    /// The author of the case has given it a clause.
+    Named,
+}
+
+fn is_about_assertion(step: &Action, role: Role, finding: &Finding) -> bool {
     if step.wants_error() || finding.is_wrong_acceptance() {
         return finding.is_wrong_status_or_error() || finding.place == Place::Message;
     }
     let finding = finding.narrowed();
+    if finding.is_wrong_rejection() {
+        // A server error may as well mean that the whole operation is missing.
+        return role == Role::Named && !finding.got.is_server_error();
+    }
     // No case prepares anything by waiting for a job to fail.
     if matches!(&finding.wanted, Wanted::Pattern(it) if it.value().is_some_and(|it| it == "FAILED"))
     {
         return true;
     }
     // A poll, and a call whose values later steps use, only prepare what the case is about.
-    let prepares = !is_last && (step.polls() || step.bound().next().is_some());
+    let is_decisive = role != Role::Earlier;
+    let prepares = !is_decisive && (step.polls() || step.bound().next().is_some());
     let is_about_value = match &finding.wanted {
-        Wanted::Operator(name, _) if name == "$regex" => is_last,
+        Wanted::Operator(name, _) if name == "$regex" => is_decisive,
         Wanted::Operator(name, _) => !OPERATORS_OF_FORM.contains(&name.as_str()),
         Wanted::Element(_) | Wanted::Elements(..) | Wanted::NoFurtherElement => true,
         // Any other step may assert a literal value in passing.
-        Wanted::Pattern(_) => is_last,
+        Wanted::Pattern(_) => is_decisive,
+        Wanted::Absent => role == Role::Named,
         _ => false,
     };
-    is_about_value && !prepares && !finding.shows_wrong_items() && !finding.lacks_member()
+    let is_of_own_read = role == Role::Named && finding.blamed == Blamed::Step;
+    let may_be_of_other_step = finding.shows_wrong_items() && !is_of_own_read;
+    is_about_value && !prepares && !may_be_of_other_step && !finding.lacks_member()
 }

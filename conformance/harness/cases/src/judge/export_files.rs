@@ -219,3 +219,24 @@ pub fn unread_content(document: &Value) -> Option<Finding> {
         ..Finding::at("/items", Wanted::ReadableFiles, got)
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::finding::StepKind;
+
+    #[test]
+    fn what_is_wrong_in_an_absent_file_is_told_as_its_absence() {
+        let document = json!({ "summary_text": null, "files_text": "", "data": [] });
+        for (pointer, title) in [
+            ("/sums/summary", "an export has no manifest-summary.json"),
+            ("/lines/0", "an export has no data file"),
+            ("/files/0/etag", "manifest-files.json has no etag"),
+        ] {
+            let mut finding = Finding::at(pointer, Wanted::words("a value"), Got::Nothing);
+            finding.step.kind = StepKind::Export;
+            AbsentFiles::of(&document).explain(&mut finding);
+            assert_eq!(crate::story::title(&finding), title);
+        }
+    }
+}

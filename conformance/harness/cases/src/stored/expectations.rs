@@ -10,6 +10,8 @@ use crate::expectations::{Expectations, OWN};
 const COMPARABLE_REVISION_MIN: u32 = 2;
 /// Up to release 0.3.0, blame depended on which cases had run before, and not on evidence about each item.
 const BLAMING_REVISION_MIN: u32 = 3;
+/// Up to release 0.9.0, a case that did not find the backup which it had listed for went on with another.
+const OWN_BACKUP_REVISION_MIN: u32 = 5;
 
 /// Takes out of `file` what binds nobody, and returns the age of the entry of each case, by id.
 pub(crate) fn migrate(file: &mut Expectations, cases: &[Case]) -> BTreeMap<String, Age> {
@@ -32,17 +34,24 @@ pub(crate) fn migrate(file: &mut Expectations, cases: &[Case]) -> BTreeMap<Strin
 /// The user's own cases are always current, and so is what the user has written into a file.
 fn age_of(file: &Expectations, case: &Case) -> Age {
     let is_listed = file.expectations.contains_key(&case.id);
+    let revision_min = match is_listed && uses_listed_backup(case) {
+        true => OWN_BACKUP_REVISION_MIN,
+        false => COMPARABLE_REVISION_MIN,
+    };
     match file.ran.get(&case.id) {
         _ if case.id.starts_with(OWN) => Age::Current,
-        Some(it) if it.revision >= COMPARABLE_REVISION_MIN && file.has_recorded(case) => {
-            Age::Current
-        }
+        Some(it) if it.revision >= revision_min && file.has_recorded(case) => Age::Current,
         Some(_) => Age::Outdated,
         None if file.hides_what_ran() && is_listed => Age::Outdated,
         None if file.hides_what_ran() => Age::Unknown,
         None if is_listed || file.ran.is_empty() || file.not_run.contains(&case.id) => Age::Current,
         None => Age::NoEntry,
     }
+}
+
+fn uses_listed_backup(case: &Case) -> bool {
+    let mut calls = case.program().calls();
+    calls.any(|it| it.call == "ListBackups" && !it.bind.is_empty())
 }
 
 impl Expectations {

@@ -10,6 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_cases::knowledge::flaws_of;
 use lookback_cases::program::build;
 use lookback_protocol::wire::Operation::GetItem;
 use serde_json::{Value, json};
@@ -123,7 +124,7 @@ pub fn with_recorded_results(
     let rejections = Rejections {
         message_of_check: message.map(str::to_owned),
         flaws_of_check: match check.operation().filter(|_| message.is_some()) {
-            Some(operation) => lookback_cases::knowledge::flaws_of(operation, check.input()),
+            Some(operation) => flaws_of(operation, check.input()),
             None => Vec::new(),
         },
         has_failed_job,

@@ -140,3 +140,21 @@ fn a_number_with_a_long_row_of_zeros_gets_an_exponent() {
     assert_eq!(shown(format!("0.{zeros}2")), "2E-101");
     assert_eq!(shown("1.50".to_owned()), "1.50");
 }
+
+#[test]
+fn an_arn_within_another_keeps_the_outer_one() {
+    let start = "arn:aws:dynamodb:us-east-1:1:table/";
+    assert_eq!(
+        plain::names(&format!("{start}{start}music/import/7")),
+        format!("{start}<import of music>")
+    );
+}
+
+#[test]
+fn a_long_text_of_a_request_shows_its_size() {
+    let request = serde_json::json!({ "S3Prefix": "p".repeat(1025) });
+    assert_eq!(
+        plain::request_text(&request.to_string()),
+        format!("S3Prefix=\"{}…\" (1,025 bytes)", "p".repeat(20))
+    );
+}

@@ -63,8 +63,8 @@ async fn only_a_step_down_counts_against_the_file_of_an_earlier_release() {
     );
     let earlier = |runs| -> Expectations {
         let text = expectations_from(runs).text();
-        assert!(text.contains(" r4\""), "{text}");
-        lookback_files::read(&text.replace(" r4\"", "\""), 1).unwrap()
+        assert!(text.contains(" r5\""), "{text}");
+        lookback_files::read(&text.replace(" r5\"", "\""), 1).unwrap()
     };
     assert_eq!(status(&failed, &earlier(&passed)), 1);
     assert_eq!(status(&failed, &earlier(&failed)), 0);

@@ -93,3 +93,34 @@ fn wrong_items_cite_the_read_the_write_or_the_path() {
     finding.blamed = Blamed::Unjudged;
     assert_eq!(rule_of_finding(&finding, &["IMPORT-030"]), None);
 }
+
+#[test]
+fn a_backup_that_is_not_found_without_its_table_cites_survival_and_no_option() {
+    let reply = Reply {
+        status: 400,
+        error: Some("TableNotFoundException".to_owned()),
+        message: None,
+    };
+    let rejection = Finding::new(Place::Error, Wanted::HttpStatus(200), Got::Reply(reply));
+    let request = json!({ "TableName": "music", "BackupType": "SYSTEM" });
+    let finding = of_call("ListBackups", &request, rejection);
+    let calls = [
+        needed("DeleteTable", &request),
+        needed("ListBackups", &request),
+    ];
+    assert_eq!(rule_of_shrunk(&finding, &calls), Some("SURVIVAL-001"));
+    assert_eq!(
+        rule_of_shrunk(&finding, &calls[1..]),
+        Some("LIST-BACKUPS-001")
+    );
+}
+
+#[test]
+fn a_request_has_all_its_flaws() {
+    let request = json!({
+        "TableName": "music",
+        "Item": { "pk": { "SS": [] } },
+        "ExpressionAttributeValues": { ":unused": { "S": "a" } },
+    });
+    assert_eq!(crate::knowledge::flaws_of("PutItem", &request).len(), 2);
+}

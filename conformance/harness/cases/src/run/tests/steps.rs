@@ -111,3 +111,34 @@ async fn a_listing_that_differs_still_gives_its_cursor() {
     let last = scripted.requests.lock().unwrap().pop().unwrap();
     assert_eq!(last.body, br#"{"BackupArn":"a"}"#);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_case_goes_on_only_with_a_backup_that_it_has_asked_for() {
+    let steps = r#"[
+        {"call": "ListBackups", "in": {"BackupType": "SYSTEM"}, "bind": {"arn": "/BackupSummaries/0/BackupArn"},
+         "expect": {"body": {"BackupSummaries": [{"BackupType": "SYSTEM", "BackupName": "right"}]}}},
+        {"call": "DescribeBackup", "in": {"BackupArn": "${arn}"}}
+    ]"#;
+    for (listed, goes_on) in [("USER", false), ("SYSTEM", true)] {
+        let summary = json!({ "BackupArn": "a", "BackupType": listed });
+        let scripted = ScriptedTarget::new([Ok((200, json!({ "BackupSummaries": [summary] })))]);
+        assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Fail);
+        let operations = scripted.operations();
+        assert_eq!(operations.iter().any(|it| it == "DescribeBackup"), goes_on);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rejection_cites_the_clause_that_its_step_names_and_a_server_error_its_operation() {
+    let steps = r#"[{"call": "ListTables", "in": {"Limit": 1}, "clause": "TABLE-001"}]"#;
+    let options = Options::new();
+    for (answer, rule) in [
+        (error(400, "ValidationException"), "TABLE-001"),
+        (error(500, "InternalServerError"), "TABLE-017"),
+    ] {
+        let (scripted, case) = (ScriptedTarget::new([answer]), case("", steps));
+        let run = judge_case(&scripted, &case, 1, &options).await.unwrap();
+        let finding = run.failure.as_ref().unwrap().first().unwrap();
+        assert_eq!(crate::knowledge::rule_of_finding(finding, &[]), Some(rule));
+    }
+}
