@@ -25,8 +25,10 @@ mod page;
 mod plan;
 mod plan_versions;
 mod point;
+mod points;
 mod policy;
 mod protected;
+mod registry;
 mod remarks;
 mod restore_job;
 mod rule;
@@ -38,8 +40,6 @@ mod vault;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use indexmap::IndexMap;
-use rustc_hash::FxBuildHasher;
 use serde_json::{Value, json};
 
 use crate::arn::partition;
@@ -51,6 +51,7 @@ use crate::storage::{Pin, StoreId, StoreReferences};
 use error::Error;
 use input::Input;
 pub use job_faults::{JobFaults, SCHEDULED_BACKUP, SCHEDULED_COPY};
+use registry::Registry;
 
 /// The prefix of a target that names an operation of AWS Backup. The real service has routes instead, whose parameters
 /// are members of the body here.
@@ -118,10 +119,6 @@ const OPERATIONS: [(&str, Handler); 48] = [
     ("UpdateGlobalSettings", global_settings::update),
 ];
 
-/// Years of a plan leave hundreds of thousands of points, which are looked up by random ids. The order of the entries depends on
-/// no hash, and listings have their own.
-type ById<T> = IndexMap<String, T, FxBuildHasher>;
-
 /// The state of AWS Backup in every account and region.
 #[derive(Debug, Default)]
 pub(crate) struct AwsBackup {
@@ -136,13 +133,13 @@ pub(crate) struct AwsBackup {
 /// What one account has in one region. Vaults go by their names, points by their ARNs, and jobs and plans by their ids.
 #[derive(Debug, Default)]
 struct Holdings {
-    vaults: BTreeMap<String, vault::Vault>,
-    points: ById<point::Point>,
-    backup_jobs: ById<backup_job::BackupJob>,
-    copy_jobs: ById<copy_job::CopyJob>,
-    restore_jobs: BTreeMap<String, restore_job::RestoreJob>,
-    plans: BTreeMap<String, plan::Plan>,
-    deleted_plans: BTreeMap<String, plan::Plan>,
+    vaults: Registry<vault::Vault>,
+    points: points::Points,
+    backup_jobs: Registry<backup_job::BackupJob>,
+    copy_jobs: Registry<copy_job::CopyJob>,
+    restore_jobs: Registry<restore_job::RestoreJob>,
+    plans: Registry<plan::Plan>,
+    deleted_plans: Registry<plan::Plan>,
     settings: settings::Settings,
     /// The ids of the backup jobs whose end is still to come, by the ARN of their table.
     unfinished_backups: BTreeMap<String, Vec<String>>,
@@ -158,13 +155,24 @@ impl AwsBackup {
         self.holdings.entry(owner.clone()).or_default()
     }
 
-    /// Adds the pins of points and unfinished jobs to `references`, and checks that nothing is kept that has ended.
+    /// Adds the pins of points and unfinished jobs to `references`, and checks that nothing is kept that has ended,
+    /// and that the indexes match what they list.
     pub fn collect_references(
         &self,
         now_us: i64,
         references: &mut BTreeMap<StoreId, StoreReferences>,
     ) -> Result<(), InvariantViolation> {
         for holdings in self.holdings.values() {
+            ensure!(
+                holdings.vaults.is_consistent()
+                    && holdings.points.is_consistent()
+                    && holdings.backup_jobs.is_consistent()
+                    && holdings.copy_jobs.is_consistent()
+                    && holdings.restore_jobs.is_consistent()
+                    && holdings.plans.is_consistent()
+                    && holdings.deleted_plans.is_consistent(),
+                "an index of AWS Backup differs from its entries"
+            );
             let backups = holdings.backup_jobs.values().map(|it| &it.run);
             let copies = holdings.copy_jobs.values().map(|it| &it.run);
             let restores = holdings.restore_jobs.values().map(|it| &it.run);
@@ -179,7 +187,7 @@ impl AwsBackup {
             }
             for point in holdings.points.values() {
                 ensure!(
-                    holdings.vaults.contains_key(&point.vault),
+                    holdings.vaults.contains(&point.vault),
                     "{} has outlived its vault",
                     point.arn
                 );

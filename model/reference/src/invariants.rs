@@ -34,6 +34,7 @@ impl Service {
     ///   garbage collection, and no other data is pinned.
     /// - The versions of each live item are in commit order. Item counts, sizes and indexes match the items.
     /// - Exactly the existing backups are listed. Only SYSTEM backups expire, after 1 to 35 days.
+    /// - The indexes of the other listings, and the logs of writes, match what they refer to.
     /// - Pending deletions and TTL processing match the tables' states.
     ///
     /// # Errors
@@ -61,6 +62,16 @@ fn check_tables(tenant: &Tenant, storage: &Storage) -> Result<(), InvariantViola
         deleting.map(|table| &table.name).eq(queued),
         "the deletion queue {:?} differs from the DELETING tables",
         tenant.deletions
+    );
+    ensure!(
+        tenant.imports.is_consistent(),
+        "the ListImports index differs from the imports"
+    );
+    let with_insights = &tenant.tables_with_insights;
+    ensure!(
+        (with_insights.iter()).all(|name| tenant.tables.contains_key(name))
+            && tables().all(|it| it.insights.is_empty() || with_insights.contains(&it.name)),
+        "the ListContributorInsights index differs from the tables"
     );
     for table in tables() {
         let should_expire = table.ttl.attribute.is_some() && table.deletion.is_none();

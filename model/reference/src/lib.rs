@@ -56,6 +56,7 @@ mod ids;
 mod import;
 mod invariants;
 mod listing;
+mod merge;
 mod op;
 mod pending;
 mod promises;

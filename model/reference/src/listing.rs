@@ -5,6 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use crate::backup::{BackupKey, BackupKind};
+use crate::merge::merge_by;
+
+/// Every kind of backup.
+pub(crate) const KINDS: [BackupKind; 2] = [BackupKind::User, BackupKind::System];
 
 /// Selects the backups to list.
 #[derive(Clone, Debug)]
@@ -49,24 +53,24 @@ impl Listing {
         &'a self,
         backup_filter: &BackupFilter<'_>,
     ) -> impl Iterator<Item = &'a BackupKey> + use<'a> {
-        let mut user = self
-            .keys_of_kind(BackupKind::User, backup_filter)
-            .peekable();
-        let mut system = self
-            .keys_of_kind(BackupKind::System, backup_filter)
-            .peekable();
-        std::iter::from_fn(move || match (user.peek(), system.peek()) {
-            (Some(user_key), Some(system_key)) if user_key < system_key => user.next(),
-            (Some(_), None) => user.next(),
-            _ => system.next(),
-        })
+        let [user, system] = KINDS.map(|kind| self.keys_of_kind(kind, backup_filter));
+        merge_by(user, system, |user, system| user < system)
+    }
+
+    /// The same in reverse.
+    pub fn keys_newest_first<'a>(
+        &'a self,
+        backup_filter: &BackupFilter<'_>,
+    ) -> impl Iterator<Item = &'a BackupKey> + use<'a> {
+        let [user, system] = KINDS.map(|kind| self.keys_of_kind(kind, backup_filter).rev());
+        merge_by(user, system, |user, system| user > system)
     }
 
     fn keys_of_kind<'a>(
         &'a self,
         kind: BackupKind,
         backup_filter: &BackupFilter<'_>,
-    ) -> impl Iterator<Item = &'a BackupKey> + use<'a> {
+    ) -> impl DoubleEndedIterator<Item = &'a BackupKey> + use<'a> {
         let group = (kind, backup_filter.table.map(str::to_owned));
         let keys = self.keys.get(&group);
         let can_match = backup_filter.kinds.contains(&kind)
@@ -92,8 +96,6 @@ fn is_empty(from: &Bound<BackupKey>, to: &Bound<BackupKey>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    const ALL: [BackupKind; 2] = [BackupKind::User, BackupKind::System];
 
     fn key(id: &str, table: &str) -> BackupKey {
         BackupKey {
@@ -125,8 +127,8 @@ mod tests {
 
     #[test]
     fn all_kinds_are_merged_in_creation_order() {
-        assert_eq!(ids(&sample_listing(), &ALL, None), ["1", "2", "3"]);
-        assert_eq!(ids(&sample_listing(), &ALL, Some("music")), ["2", "3"]);
+        assert_eq!(ids(&sample_listing(), &KINDS, None), ["1", "2", "3"]);
+        assert_eq!(ids(&sample_listing(), &KINDS, Some("music")), ["2", "3"]);
     }
 
     #[test]
@@ -146,14 +148,14 @@ mod tests {
     fn removed_backups_are_not_listed() {
         let mut listing = sample_listing();
         listing.remove(BackupKind::System, &key("2", "music"));
-        assert_eq!(ids(&listing, &ALL, None), ["1", "3"]);
+        assert_eq!(ids(&listing, &KINDS, None), ["1", "3"]);
         assert_eq!(ids(&listing, &[BackupKind::System], Some("music")), [""; 0]);
     }
 
     #[test]
     fn reversed_bounds_give_an_empty_list() {
         let backup_filter = BackupFilter {
-            kinds: &ALL,
+            kinds: &KINDS,
             table: None,
             from: Bound::Excluded(key("3", "music")),
             to: Bound::Excluded(key("1", "")),

@@ -18,6 +18,8 @@ use crate::table::{Status, Table};
 #[derive(Debug, Default)]
 pub(crate) struct Tenant {
     pub tables: BTreeMap<String, Table>,
+    /// The names of the tables whose contributor insights have ever been changed.
+    pub tables_with_insights: BTreeSet<String>,
     pub backups: BTreeMap<BackupKey, Backup>,
     /// The index of `backups` that ListBackups reads.
     pub listing: Listing,

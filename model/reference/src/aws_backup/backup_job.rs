@@ -15,6 +15,7 @@ use super::lifecycle::Lifecycle;
 use super::page::Page;
 use super::point::{self, Origin, point_arn};
 use super::policy::denies_job;
+use super::registry::{Creation, Entry};
 use super::tags::{self, Tags};
 use super::vault::{self, vault_arn};
 use super::{Holdings, Reply, SCHEDULED_BACKUP, joined, time};
@@ -79,6 +80,16 @@ pub(super) struct BackupJob {
     point_arn: String,
     /// Those of its table when it began, and those of its terms (rule 21).
     tags: Tags,
+}
+
+impl Entry for BackupJob {
+    fn id(&self) -> &str {
+        &self.run.id
+    }
+
+    fn creation(&self) -> Creation {
+        (self.run.created_us, self.run.serial)
+    }
 }
 
 /// Checks that a `ResourceArn` has the form of a table of the caller. The table is not looked for (rules 13 and 14).
@@ -183,7 +194,7 @@ pub(super) fn accept<'s>(
     let (id, point_arn) = (run.id.clone(), point_arn(service, call.caller, serial));
     let holdings = service.aws_backup.of(call.caller);
     let unfinished = holdings.unfinished_backups.entry(resource.to_owned());
-    unfinished.or_default().push(id.clone());
+    unfinished.or_default().push(id);
     holdings.note_job(&run);
     let job = BackupJob {
         run,
@@ -191,7 +202,7 @@ pub(super) fn accept<'s>(
         point_arn,
         tags: Tags::new(),
     };
-    holdings.backup_jobs.entry(id).or_insert(job)
+    holdings.backup_jobs.insert(job)
 }
 
 /// Runs a step on a job, which is out of its map meanwhile.
@@ -201,15 +212,10 @@ fn with_job(
     id: &str,
     step: impl FnOnce(&mut Service, &mut BackupJob),
 ) {
-    if let Some(mut job) = service
-        .aws_backup
-        .of(call.caller)
-        .backup_jobs
-        .swap_remove(id)
-    {
+    if let Some(mut job) = service.aws_backup.of(call.caller).backup_jobs.remove(id) {
         step(service, &mut job);
         let jobs = &mut service.aws_backup.of(call.caller).backup_jobs;
-        jobs.insert(id.to_owned(), job);
+        jobs.insert(job);
     }
 }
 
@@ -335,8 +341,8 @@ pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) ->
 
 pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let page = Page::new(service, input, "BackupJobs")?;
-    let jobs = service.aws_backup.of(call.caller).backup_jobs.values();
-    let recent = jobs.filter(|it| call.now_us - it.run.created_us <= LISTED_US);
-    let entries = recent.map(|it| (it.run.created_us, it.run.serial, it));
-    Ok(page.of(entries, |it| it.describe(call)))
+    let jobs = &service.aws_backup.of(call.caller).backup_jobs;
+    let entries = jobs.newest_first(page.start());
+    let recent = entries.take_while(|(_, it)| call.now_us - it.run.created_us <= LISTED_US);
+    Ok(page.of(recent, |it| it.describe(call)))
 }

@@ -59,6 +59,11 @@ impl Choices {
         self.choose("listing: order", serial, 0, 0, (0, i64::MAX))
     }
 
+    /// Whether entries have places of their own. Otherwise a listing has the newest first.
+    pub(super) fn shuffles_listings(&self) -> bool {
+        self.choose("listing: order", 0, 0, 0, (1, 1)) == 1
+    }
+
     /// The most entries of the page that begins with this entry. A page may be short (rule 6).
     pub(super) fn page_entries_max(&self, serial: u64) -> i64 {
         self.choose("listing: page", serial, i64::MAX, i64::MAX, (1, 3))

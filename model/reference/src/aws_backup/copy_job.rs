@@ -11,6 +11,7 @@ use super::lifecycle::Lifecycle;
 use super::page::Page;
 use super::point::{self, Origin, point_arn};
 use super::policy::denies_job;
+use super::registry::{Creation, Entry};
 use super::vault::{checked_name, vault_arn};
 use super::{AwsBackup, Reply, SCHEDULED_COPY, joined, time};
 use crate::access_policy::Access;
@@ -31,6 +32,16 @@ pub(super) struct CopyJob {
     lifecycle: Lifecycle,
     /// The backup job of a plan that it follows.
     backup_job_id: Option<String>,
+}
+
+impl Entry for CopyJob {
+    fn id(&self) -> &str {
+        &self.run.id
+    }
+
+    fn creation(&self) -> Creation {
+        (self.run.created_us, self.run.serial)
+    }
 }
 
 /// The owner and the name of a vault.
@@ -74,8 +85,14 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
     let source = point::existing(service, call, input, "SourceBackupVaultName")?;
     let (source_arn, is_cold) = (source.arn.clone(), source.is_cold(call.now_us));
     let has_quota = service.throttling() == Throttling::Documented;
-    let jobs = service.aws_backup.of(call.caller).copy_jobs.values();
-    if has_quota && jobs.filter(|it| !it.run.has_ended(call.now_us)).count() >= RUNNING_COPIES_MAX {
+    let jobs = &service.aws_backup.of(call.caller).copy_jobs;
+    if has_quota
+        && jobs
+            .values()
+            .filter(|it| !it.run.has_ended(call.now_us))
+            .count()
+            >= RUNNING_COPIES_MAX
+    {
         let message = format!("Only {RUNNING_COPIES_MAX} copies of tables can run at a time");
         return Err(Error::limit_exceeded(message));
     }
@@ -150,7 +167,7 @@ impl CopyJob {
             .schedule(service, call, Step::EndCopy, self.run.end_us);
         let holdings = service.aws_backup.of(call.caller);
         holdings.note_job(&self.run);
-        holdings.copy_jobs.insert(self.run.id.clone(), self);
+        holdings.copy_jobs.insert(self);
     }
 
     /// Why the copy is not permitted, for a remark (rules 46 and 65).
@@ -249,7 +266,7 @@ impl CopyJob {
 
 /// Stores the copy, if the destination vault takes it.
 pub(super) fn end(service: &mut Service, call: &Call<'_>, id: &str) {
-    let Some(mut job) = service.aws_backup.of(call.caller).copy_jobs.swap_remove(id) else {
+    let Some(mut job) = service.aws_backup.of(call.caller).copy_jobs.remove(id) else {
         return;
     };
     if job.run.ending == Ending::Completed {
@@ -268,7 +285,7 @@ pub(super) fn end(service: &mut Service, call: &Call<'_>, id: &str) {
     }
     job.run.finish(service, "copy");
     let jobs = &mut service.aws_backup.of(call.caller).copy_jobs;
-    jobs.insert(id.to_owned(), job);
+    jobs.insert(job);
 }
 
 pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
@@ -280,8 +297,8 @@ pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) ->
 
 pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let page = Page::new(service, input, "CopyJobs")?;
-    let jobs = service.aws_backup.of(call.caller).copy_jobs.values();
-    let recent = jobs.filter(|it| call.now_us - it.run.created_us <= LISTED_US);
-    let entries = recent.map(|it| (it.run.created_us, it.run.serial, it));
-    Ok(page.of(entries, |it| it.describe(call)))
+    let jobs = &service.aws_backup.of(call.caller).copy_jobs;
+    let entries = jobs.newest_first(page.start());
+    let recent = entries.take_while(|(_, it)| call.now_us - it.run.created_us <= LISTED_US);
+    Ok(page.of(recent, |it| it.describe(call)))
 }

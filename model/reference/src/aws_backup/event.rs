@@ -1,6 +1,8 @@
 //! What AWS Backup does between requests. The model's clock stops at each event, so an event finds the tables as they
 //! were at its time, however late the next request comes.
 
+use std::collections::BTreeSet;
+
 use lookback_protocol::time::MINUTE_US;
 
 use super::{AwsBackup, backup_job, copy_job, firing, point, restore_job};
@@ -77,6 +79,13 @@ impl AwsBackup {
         self.events.first().is_some_and(|it| it.due_us <= now_us)
     }
 
+    /// The owners and ids of the plans that may fire by `to_us`.
+    pub(super) fn plans_due(&self, to_us: i64) -> BTreeSet<(&Caller, &str)> {
+        let due = self.events.iter().take_while(|it| it.due_us <= to_us);
+        let firings = due.filter(|it| it.step == Step::FirePlan);
+        firings.map(|it| (&it.owner, it.subject.as_str())).collect()
+    }
+
     pub fn pop_due_event(&mut self, now_us: i64) -> Option<Event> {
         self.has_due_event(now_us)
             .then(|| self.events.pop_first())?
@@ -104,5 +113,25 @@ impl Event {
         let answers_in_part = std::mem::take(&mut service.answers_in_part);
         run(service, &call, &self.subject);
         service.answers_in_part = answers_in_part;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_step_of_the_clock_looks_only_at_the_plans_that_fire_in_it() {
+        let (mut service, owner) = (Service::default(), Caller::new("111122223333", "us-east-1"));
+        for (id, step, due_us) in [
+            ("changed", Step::FirePlan, 1),
+            ("job", Step::EndBackup, 2),
+            ("changed", Step::FirePlan, 3),
+            ("later", Step::FirePlan, 4),
+        ] {
+            schedule_silently(&mut service, &owner, (0, id), step, due_us);
+        }
+        let due = service.aws_backup.plans_due(3);
+        assert_eq!(due, BTreeSet::from([(&owner, "changed")]));
     }
 }

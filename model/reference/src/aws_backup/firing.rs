@@ -104,7 +104,7 @@ pub(super) fn fire(service: &mut Service, call: &Call<'_>, id: &str) {
     }
     let holdings = service.aws_backup.of(call.caller);
     holdings.forget_scheduled_jobs(now_us);
-    holdings.plans.insert(id.to_owned(), plan);
+    holdings.plans.insert(plan);
     schedule_next(service, call, id);
 }
 
@@ -116,8 +116,10 @@ impl Service {
     pub fn check_step(&mut self, now_us: i64, to_us: i64) -> Result<(), String> {
         self.run_due_jobs(now_us);
         let mut job_count = 0;
-        for (owner, holdings) in &self.aws_backup.holdings {
-            for plan in holdings.plans.values() {
+        for (owner, id) in self.aws_backup.plans_due(to_us) {
+            if let Some(holdings) = self.aws_backup.holdings.get(owner)
+                && let Some(plan) = holdings.plans.get(id)
+            {
                 let table_count =
                     selected(self, owner, holdings.settings.has_opted_in(), plan).len();
                 for rule in &plan.current.rules {

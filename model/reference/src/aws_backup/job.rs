@@ -204,8 +204,8 @@ impl Holdings {
             .filter(|it| it.key().0 < now_us)
         {
             let id = oldest.remove();
-            self.backup_jobs.swap_remove(&id);
-            self.copy_jobs.swap_remove(&id);
+            self.backup_jobs.remove(&id);
+            self.copy_jobs.remove(&id);
         }
     }
 }

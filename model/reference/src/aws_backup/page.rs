@@ -1,10 +1,15 @@
 //! The filters, the order and the pages of all listings (rules 6, 19 and 24).
 
+use std::cmp::Reverse;
+use std::ops::Bound;
+
 use serde_json::{Value, json};
 
 use super::error::Error;
 use super::input::Input;
+use super::registry::Creation;
 use crate::choices::Choices;
+use crate::merge::merge_by;
 use crate::op::NextTokens;
 use crate::service::Service;
 
@@ -117,26 +122,111 @@ impl<'a> Page<'a> {
         self.texts.iter().all(has_text) && self.times_us.iter().all(is_within)
     }
 
-    /// The response. Each entry comes with its creation time and its serial number.
+    /// No entry that was created later can be on this page.
+    pub fn start(&self) -> Bound<Creation> {
+        match self.after.filter(|_| !self.choices.shuffles_listings()) {
+            Some([_, created_us, serial]) => {
+                Bound::Excluded((created_us.wrapping_neg(), serial.wrapping_neg() as u64))
+            }
+            None => Bound::Unbounded,
+        }
+    }
+
+    /// The response, for entries that come with the newest first. Unless listings are shuffled, it reads no further than
+    /// the first entry of the next page.
     pub fn of<T>(
         &self,
-        entries: impl Iterator<Item = (i64, u64, T)>,
+        entries: impl Iterator<Item = (Creation, T)>,
         describe: impl Fn(&T) -> Value,
     ) -> Value {
-        let ranked = entries.map(|(created_us, serial, entry)| {
+        let ranked = entries.map(|((created_us, serial), entry)| {
             let place = self.choices.listing_place(serial);
             ([place, -created_us, -(serial as i64)], serial, entry)
         });
-        let mut rest = Vec::from_iter(ranked.filter(|it| Some(it.0) > self.after));
+        let rest = ranked.filter(|it| Some(it.0) > self.after);
+        if !self.choices.shuffles_listings() {
+            return self.of_ranked(rest, describe);
+        }
+        let mut rest = Vec::from_iter(rest);
         rest.sort_unstable_by_key(|it| it.0);
-        let drawn = rest.first().map(|it| self.choices.page_entries_max(it.1));
+        self.of_ranked(rest.into_iter(), describe)
+    }
+
+    /// The same for entries in any order.
+    pub fn of_unordered<T>(
+        &self,
+        entries: impl Iterator<Item = (Creation, T)>,
+        describe: impl Fn(&T) -> Value,
+    ) -> Value {
+        let mut entries = Vec::from_iter(entries);
+        entries.sort_unstable_by_key(|it| Reverse(it.0));
+        self.of(entries.into_iter(), describe)
+    }
+
+    /// Each entry comes with its serial number.
+    fn of_ranked<T>(
+        &self,
+        rest: impl Iterator<Item = (Rank, u64, T)>,
+        describe: impl Fn(&T) -> Value,
+    ) -> Value {
+        let mut rest = rest.peekable();
+        let drawn = rest.peek().map(|it| self.choices.page_entries_max(it.1));
         let drawn = drawn.and_then(|it| usize::try_from(it).ok());
         let entries_max = self.entries_max.min(drawn.unwrap_or(usize::MAX));
-        let described = rest.iter().map(|(rank, _, entry)| (rank, describe(entry)));
+        let described = rest.map(|(rank, _, entry)| (rank, describe(&entry)));
         let mut selected = described.filter(|(_, entry)| self.selects(entry));
-        let (ranks, page): (Vec<&Rank>, Vec<Value>) = selected.by_ref().take(entries_max).unzip();
+        let (ranks, page): (Vec<Rank>, Vec<Value>) = selected.by_ref().take(entries_max).unzip();
         let last = selected.next().and(ranks.last());
         let token = last.map(|rank| self.tokens.encode(&json!(rank).to_string()));
         json!({ (self.member): page, "NextToken": token })
+    }
+}
+
+/// Joins two sequences that have the newest entry first.
+pub(super) fn merge<T>(
+    left: impl Iterator<Item = (Creation, T)>,
+    right: impl Iterator<Item = (Creation, T)>,
+) -> impl Iterator<Item = (Creation, T)> {
+    merge_by(left, right, |left, right| left.0 > right.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::super::registry::{Entry, Registry};
+    use super::*;
+
+    struct Numbered(u64, String);
+
+    impl Entry for Numbered {
+        fn id(&self) -> &str {
+            &self.1
+        }
+
+        fn creation(&self) -> Creation {
+            (self.0 as i64 / 4, self.0)
+        }
+    }
+
+    #[test]
+    fn a_page_reads_its_own_entries_and_one_more() {
+        let (service, mut registry) = (Service::default(), Registry::default());
+        for number in 0..1_000 {
+            registry.insert(Numbered(number, number.to_string()));
+        }
+        let mut token = Value::Null;
+        for expected in [[999, 998], [997, 996], [995, 994]] {
+            let body = json!({ "MaxResults": 2, "NextToken": token }).to_string();
+            let input = Input::parse(body.as_bytes()).ok().unwrap();
+            let page = Page::new(&service, &input, "Entries").ok().unwrap();
+            let read_count = Cell::new(0);
+            let entries = registry.newest_first(page.start());
+            let entries = entries.inspect(|_| read_count.update(|it| it + 1));
+            let response = page.of(entries, |it| json!(it.0));
+            assert_eq!(response["Entries"], json!(expected));
+            assert_eq!(read_count.get(), 3);
+            token = response["NextToken"].clone();
+        }
     }
 }

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use super::error::Error;
 use super::input::Input;
-use super::page::Page;
+use super::page::{self, Page};
+use super::registry::{Creation, Entry};
 use super::rule::Rule;
 use super::selection::Selection;
 use super::tags::{self, Tags};
@@ -96,6 +97,16 @@ impl Version {
     }
 }
 
+impl Entry for Plan {
+    fn id(&self) -> &str {
+        &self.id
+    }
+
+    fn creation(&self) -> Creation {
+        (self.created_us, self.serial)
+    }
+}
+
 impl Plan {
     /// The entry of a listing.
     pub fn summarize(&self, call: &Call<'_>, version: &Version) -> Value {
@@ -168,11 +179,7 @@ pub(super) fn create(service: &mut Service, call: &Call<'_>, input: &Input) -> R
         ));
     }
     let (output, id) = (plan.identify(call, &plan.current), plan.id.clone());
-    service
-        .aws_backup
-        .of(call.caller)
-        .plans
-        .insert(id.clone(), plan);
+    service.aws_backup.of(call.caller).plans.insert(plan);
     firing::schedule_next(service, call, &id);
     Ok(output)
 }
@@ -208,9 +215,9 @@ pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> R
     plan.current.deleted_us = Some(call.now_us);
     let (output, id) = (plan.identify(call, &plan.current), plan.id.clone());
     let holdings = service.aws_backup.of(call.caller);
-    holdings
-        .deleted_plans
-        .extend(holdings.plans.remove_entry(&id));
+    if let Some(plan) = holdings.plans.remove(&id) {
+        holdings.deleted_plans.insert(plan);
+    }
     Ok(output)
 }
 
@@ -220,11 +227,8 @@ pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Rep
         service.aws_backup.of(call.caller),
         input.flag("IncludeDeleted")?,
     );
-    let deleted = holdings.deleted_plans.values().filter(|_| includes_deleted);
-    let entries = holdings
-        .plans
-        .values()
-        .chain(deleted)
-        .map(|it| (it.created_us, it.serial, it));
+    let deleted = holdings.deleted_plans.newest_first(page.start());
+    let deleted = deleted.take_while(|_| includes_deleted);
+    let entries = page::merge(holdings.plans.newest_first(page.start()), deleted);
     Ok(page.of(entries, |it| it.summarize(call, &it.current)))
 }

@@ -67,6 +67,6 @@ pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Rep
         input.id("BackupPlanId", "plan")?,
     )?;
     // Their serial numbers alone put them in order.
-    let entries = versions.map(|it| (0, it.1.serial, it));
-    Ok(page.of(entries, |(plan, version)| plan.summarize(call, version)))
+    let entries = versions.map(|it| ((0, it.1.serial), it));
+    Ok(page.of_unordered(entries, |(plan, version)| plan.summarize(call, version)))
 }

@@ -1,5 +1,6 @@
 //! Recovery points (rules 20 to 25, 32, 41, 42 and 51).
 
+use std::ops::Bound;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
@@ -10,13 +11,15 @@ use super::event::{self, Step};
 use super::input::Input;
 use super::job::Run;
 use super::lifecycle::Lifecycle;
-use super::page::Page;
+use super::page::{self, Page};
+use super::registry::{Creation, Entry};
 use super::tags::Tags;
 use super::vault::{self, VAULT_TYPE, vault_arn};
 use super::{RESOURCE_TYPE, Reply, arn, joined, time};
-use crate::backup::Backup;
+use crate::backup::{Backup, BackupKey};
 use crate::caller::Caller;
 use crate::ids::uuid;
+use crate::listing::{BackupFilter, KINDS};
 use crate::service::{Call, Service};
 
 /// The value of `kmsMasterKeyArn` that names no key (rule 37).
@@ -46,12 +49,22 @@ pub(super) struct Point {
     pub origin: Origin,
     role: String,
     completed_us: i64,
-    listed_us: i64,
+    pub listed_us: i64,
     pub lifecycle: Lifecycle,
     pub last_restore_us: Option<i64>,
     size_bytes: u64,
     /// `None` once it is deleted. Only listings may still show it.
     pub content: Option<Content>,
+}
+
+impl Entry for Point {
+    fn id(&self) -> &str {
+        &self.arn
+    }
+
+    fn creation(&self) -> Creation {
+        (self.origin.created_us, self.serial)
+    }
 }
 
 /// The ARN of the point that the job with this serial number makes.
@@ -80,7 +93,7 @@ pub(super) fn store(
     let listed_us = run.end_us + service.choices.point_listing_lag_us(serial);
     service.schedule_status_change(listed_us);
     let point = Point {
-        arn: arn.clone(),
+        arn,
         serial,
         vault: vault.to_owned(),
         key_arn,
@@ -93,15 +106,14 @@ pub(super) fn store(
         size_bytes: run.size_bytes.unwrap_or(0),
         content: run.content.take(),
     };
-    service.aws_backup.of(owner).points.insert(arn, point);
+    service.aws_backup.of(owner).points.insert(point);
     true
 }
 
 /// Deletes a point, unless it is deleted already. Jobs that use it have pins of their own.
 pub(super) fn remove(service: &mut Service, call: &Call<'_>, arn: &str) {
-    let point = service.aws_backup.of(call.caller).points.get_mut(arn);
-    if let Some((serial, content @ Some(_))) = point.map(|it| (it.serial, it.content.take())) {
-        Content::release(content, &mut service.storage);
+    if let Some(((_, serial), content)) = service.aws_backup.of(call.caller).points.delete(arn) {
+        Content::release(Some(content), &mut service.storage);
         let due_us = call.now_us + service.choices.point_listing_lag_us(serial);
         event::schedule(
             service,
@@ -114,7 +126,7 @@ pub(super) fn remove(service: &mut Service, call: &Call<'_>, arn: &str) {
 }
 
 pub(super) fn unlist(service: &mut Service, call: &Call<'_>, arn: &str) {
-    service.aws_backup.of(call.caller).points.swap_remove(arn);
+    service.aws_backup.of(call.caller).points.unlist(arn);
 }
 
 /// The point that a request names, in the vault of this member.
@@ -218,28 +230,16 @@ pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> R
     Ok(json!({}))
 }
 
-/// The entries of a listing for [`Page::of`].
-pub(super) fn listed<'s>(
-    service: &'s mut Service,
-    call: &Call<'_>,
-) -> impl Iterator<Item = (i64, u64, &'s Point)> + use<'s> {
-    let (points, now_us) = (
-        service.aws_backup.of(call.caller).points.values(),
-        call.now_us,
-    );
-    let points = points.filter(move |it| it.listed_us <= now_us);
-    points.map(|it| (it.origin.created_us, it.serial, it))
-}
-
 pub(super) fn list_by_vault(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let vault = vault::existing(service, call, input, "BackupVaultName")?;
     let page = Page::new(service, input, "RecoveryPoints")?;
-    let entries = listed(service, call).filter(|it| it.2.vault == vault);
+    let points = &service.aws_backup.of(call.caller).points;
+    let entries = points.listed((Some(vault), None), page.start(), call.now_us);
     Ok(page.of(entries, |it| it.describe(call.caller)))
 }
 
 /// The entry of a backup that DynamoDB has made (rule 60). No record shows its members.
-fn entry_of_backup(backup: &Backup, now_us: i64) -> (i64, u64, Value) {
+fn entry_of_backup(backup: &Backup, now_us: i64) -> (Creation, Value) {
     let entry = json!({
         "RecoveryPointArn": backup.arn(),
         "ResourceName": backup.source.name,
@@ -252,24 +252,37 @@ fn entry_of_backup(backup: &Backup, now_us: i64) -> (i64, u64, Value) {
     // The random end of its id keeps its place among those of the same millisecond.
     let digits = backup.id.rsplit('-').next().unwrap_or_default();
     let number = u64::from_str_radix(digits, 16).unwrap_or_default();
-    (backup.created_us, number, entry)
+    ((backup.created_us, number), entry)
 }
 
 pub(super) fn list_by_resource(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let table_arn = input.text("ResourceArn")?;
     let page = Page::new(service, input, "RecoveryPoints")?;
-    let mut entries = Vec::new();
-    if !input.flag("ManagedByAWSBackupOnly")? {
-        let backups = service.tenant(call.caller).backups.values();
-        let backups = backups.filter(|it| it.source.arn == table_arn && it.is_visible(call.now_us));
-        entries.extend(backups.map(|it| entry_of_backup(it, call.now_us)));
-    }
-    let points = listed(service, call).filter(|it| it.2.origin.table_arn == table_arn);
-    entries.extend(points.map(|(created_us, serial, point)| {
+    let includes_backups = !input.flag("ManagedByAWSBackupOnly")?;
+    let (start, now_us) = (page.start(), call.now_us);
+    let filter = BackupFilter {
+        kinds: &KINDS,
+        table: table_arn.rsplit('/').next(),
+        from: Bound::Unbounded,
+        to: start.map(|(created_us, _)| BackupKey::first_at_ms(created_us / 1_000 + 1)),
+    };
+    let tenant = service.tenants.get(call.caller);
+    let backups = tenant
+        .filter(|_| includes_backups)
+        .into_iter()
+        .flat_map(|tenant| {
+            let keys = tenant.listing.keys_newest_first(&filter);
+            keys.filter_map(|key| tenant.backup(key, now_us))
+        });
+    let backups = backups.filter(|it| it.source.arn == table_arn);
+    let points = &service.aws_backup.of(call.caller).points;
+    let points = points.listed((None, Some(table_arn)), start, now_us);
+    let points = points.map(|(creation, point)| {
         let size = json!({ "BackupSizeBytes": point.size_bytes });
-        (created_us, serial, joined(point.identify(), size))
-    }));
-    Ok(page.of(entries.into_iter(), Value::clone))
+        (creation, joined(point.identify(), size))
+    });
+    let entries = page::merge(backups.map(|it| entry_of_backup(it, now_us)), points);
+    Ok(page.of(entries, Value::clone))
 }
 
 /// The keys are on record, but of the values only the table's name and its partition key (rule 32).

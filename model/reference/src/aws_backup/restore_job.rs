@@ -9,6 +9,7 @@ use super::input::Input;
 use super::job::{Ending, Run};
 use super::page::Page;
 use super::point::{self, NO_KEY};
+use super::registry::{Creation, Entry};
 use super::vault::vault_arn;
 use super::{RESOURCE_TYPE, Reply, joined, time};
 use crate::arn::{is_resource_name, owner_of, table_arn};
@@ -36,6 +37,16 @@ pub(super) struct RestoreJob {
     encryption: Option<SSESpecification>,
     /// ValidationStatus and its message.
     validation: Option<(String, Option<String>)>,
+}
+
+impl Entry for RestoreJob {
+    fn id(&self) -> &str {
+        &self.run.id
+    }
+
+    fn creation(&self) -> Creation {
+        (self.run.created_us, self.run.serial)
+    }
 }
 
 /// No key stands for the one that AWS manages if `is_kms`, and else for the one that AWS owns.
@@ -171,7 +182,7 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
         validation: None,
     };
     let jobs = &mut service.aws_backup.of(call.caller).restore_jobs;
-    jobs.insert(job.run.id.clone(), job);
+    jobs.insert(job);
     Ok(output)
 }
 
@@ -188,7 +199,7 @@ pub(super) fn begin(service: &mut Service, call: &Call<'_>, id: &str) {
     }
     job.run.finish(service, "restore");
     let jobs = &mut service.aws_backup.of(call.caller).restore_jobs;
-    jobs.insert(id.to_owned(), job);
+    jobs.insert(job);
 }
 
 impl RestoreJob {
@@ -271,8 +282,8 @@ pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) ->
 
 pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let page = Page::new(service, input, "RestoreJobs")?;
-    let jobs = service.aws_backup.of(call.caller).restore_jobs.values();
-    let entries = jobs.map(|it| (it.run.created_us, it.run.serial, it));
+    let jobs = &service.aws_backup.of(call.caller).restore_jobs;
+    let entries = jobs.newest_first(page.start());
     Ok(page.of(entries, |it| it.describe(call)))
 }
 

@@ -73,12 +73,7 @@ impl Rule {
         });
         let copies = input.objects("CopyActions")?;
         let vault = input.text("TargetBackupVaultName")?;
-        if !service
-            .aws_backup
-            .of(call.caller)
-            .vaults
-            .contains_key(vault)
-        {
+        if !service.aws_backup.of(call.caller).vaults.contains(vault) {
             return Err(Error::invalid_value("A Backup vault does not exist"));
         }
         let terms = Terms {

@@ -262,9 +262,8 @@ pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Rep
     let page = Page::new(service, input, "BackupSelectionsList")?;
     let plan = plan::find(service, call, input)?;
     let selections = plan.iter().flat_map(|it| it.selections.values());
-    Ok(
-        page.of(selections.map(|it| (it.created_us, it.serial, it)), |it| {
-            it.summary.clone()
-        }),
-    )
+    Ok(page.of_unordered(
+        selections.map(|it| ((it.created_us, it.serial), it)),
+        |it| it.summary.clone(),
+    ))
 }

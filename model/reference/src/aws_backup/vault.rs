@@ -6,6 +6,7 @@ use super::error::Error;
 use super::input::Input;
 use super::lock::Lock;
 use super::page::Page;
+use super::registry::{Creation, Entry};
 use super::tags::{self, Tags};
 use super::{Holdings, Reply, arn, joined, time};
 use crate::access_policy::AccessPolicy;
@@ -54,7 +55,7 @@ pub(super) fn existing<'a>(
 ) -> Result<&'a str, Error> {
     let name = input.text(member)?;
     let account = input.optional_text("BackupVaultAccountId")?;
-    let exists = service.aws_backup.of(call.caller).vaults.contains_key(name);
+    let exists = service.aws_backup.of(call.caller).vaults.contains(name);
     match exists && account.is_none_or(|it| it == call.caller.account) {
         true => Ok(name),
         false => Err(Error::access_denied()),
@@ -72,12 +73,13 @@ pub(super) fn named<'s>(
     vaults.get_mut(name).ok_or_else(Error::access_denied)
 }
 
-impl Holdings {
-    fn count_points(&self, vault: &str) -> usize {
-        let points = self.points.values();
-        points
-            .filter(|it| it.vault == vault && it.content.is_some())
-            .count()
+impl Entry for Vault {
+    fn id(&self) -> &str {
+        &self.name
+    }
+
+    fn creation(&self) -> Creation {
+        (self.created_us, self.serial)
     }
 }
 
@@ -95,7 +97,7 @@ impl Vault {
             "VaultType": VAULT_TYPE,
             "EncryptionKeyArn": self.key_arn,
             "CreatorRequestId": self.creator_request_id,
-            "NumberOfRecoveryPoints": holdings.count_points(&self.name),
+            "NumberOfRecoveryPoints": holdings.points.count(&self.name),
         });
         joined(
             joined(self.identify(owner), more),
@@ -150,7 +152,7 @@ pub(super) fn create(service: &mut Service, call: &Call<'_>, input: &Input) -> R
         tags: tags::parse(input, "BackupVaultTags")?,
     };
     let output = vault.identify(call.caller);
-    vaults.insert(name.to_owned(), vault);
+    vaults.insert(vault);
     if key_arn.is_some() {
         service.aws_backup.remark_in(
             call.caller,
@@ -171,7 +173,7 @@ pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> R
     let name = existing(service, call, input, "BackupVaultName")?;
     let holdings = service.aws_backup.of(call.caller);
     // A deleted point counts for as long as it is listed (rule 9).
-    if holdings.points.values().any(|it| it.vault == name) {
+    if holdings.points.count_with_deleted(name) > 0 {
         return Err(Error::invalid_request(
             "Backup vault cannot be deleted because it contains recovery points.",
         ));
@@ -185,7 +187,7 @@ pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Rep
     // No vault is shared with another account.
     let wants_shared = input.flag("ByShared")?;
     let holdings = &*service.aws_backup.of(call.caller);
-    let vaults = holdings.vaults.values().filter(|_| !wants_shared);
-    let entries = vaults.map(|it| (it.created_us, it.serial, it));
+    let vaults = holdings.vaults.newest_first(page.start());
+    let entries = vaults.take_while(|_| !wants_shared);
     Ok(page.of(entries, |it| it.describe(call.caller, holdings)))
 }

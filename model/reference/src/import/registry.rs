@@ -19,6 +19,8 @@ type ImportKey = (String, String);
 #[derive(Debug, Default)]
 pub(crate) struct Imports {
     imports: BTreeMap<ImportKey, Import>,
+    /// The keys again, after the ARN of their table.
+    by_table: BTreeSet<(String, ImportKey)>,
     /// Each import's expiry time in microseconds, and its ARN.
     expiries: BTreeSet<(i64, String)>,
     pub tokens: ImportTokens,
@@ -30,10 +32,15 @@ fn key(arn: &str) -> ImportKey {
     (id.to_owned(), arn.to_owned())
 }
 
+fn table_key(import: &Import) -> (String, ImportKey) {
+    (import.table_arn.clone(), key(&import.arn))
+}
+
 impl Imports {
     pub fn add(&mut self, import: Import) {
         self.expiries
             .insert((import.expires_us(), import.arn.clone()));
+        self.by_table.insert(table_key(&import));
         self.imports.insert(key(&import.arn), import);
     }
 
@@ -58,12 +65,32 @@ impl Imports {
         descending.map(|(_, import)| import)
     }
 
+    /// The same for one table, including earlier tables with its name.
+    pub fn of_table_descending(
+        &self,
+        table_arn: String,
+        arn: Option<&str>,
+    ) -> impl Iterator<Item = &Import> {
+        // Ids begin with a digit, and a colon sorts after every digit.
+        let end = (table_arn.clone(), key(arn.unwrap_or(":")));
+        let keys = self.by_table.range((table_arn, key(""))..end).rev();
+        keys.filter_map(|(_, key)| self.imports.get(key))
+    }
+
+    /// Whether the index by table matches the imports.
+    pub fn is_consistent(&self) -> bool {
+        self.by_table == self.imports.values().map(table_key).collect()
+    }
+
     /// Drops expired tokens, and removes and returns expired imports.
     pub fn take_expired(&mut self, now_us: i64) -> Vec<Import> {
         self.tokens.remove_expired(now_us);
         let mut expired = Vec::new();
         while let Some(arn) = pop_due(&mut self.expiries, now_us) {
             expired.extend(self.imports.remove(&key(&arn)));
+        }
+        for import in &expired {
+            self.by_table.remove(&table_key(import));
         }
         expired
     }

@@ -75,6 +75,8 @@ pub(crate) fn update(
             updated_us: truncate_to_milliseconds(call.now_us),
         };
         table.insights.insert(input.index_name.clone(), insights);
+        let listed = &mut service.tenant(call.caller).tables_with_insights;
+        listed.insert(name.to_owned());
         service.schedule_status_change(ends_us);
     }
     Ok(output)
@@ -123,15 +125,16 @@ pub(crate) fn list(
     };
     let limit = service.page_size(limit);
     let tenant = service.tenant(call.caller);
-    let tables: Vec<&Table> = match name {
-        Some(name) => vec![tenant.table_for_settings(name, call.now_us)?],
-        None => tenant.tables.values().collect(),
+    let first_name = start.split(' ').next().unwrap_or_default().to_owned();
+    let tables: &mut dyn Iterator<Item = &Table> = match name {
+        Some(name) => &mut std::iter::once(&*tenant.table_for_settings(name, call.now_us)?),
+        None => &mut (tenant.tables_with_insights.range(first_name..))
+            .filter_map(|name| tenant.tables.get(name)),
     };
     let mut summaries = Vec::new();
     let mut next_token = None;
-    for (table, (index, insights)) in tables
-        .iter()
-        .flat_map(|table| std::iter::repeat(table).zip(&table.insights))
+    for (table, (index, insights)) in
+        tables.flat_map(|table| std::iter::repeat(table).zip(&table.insights))
     {
         // A space sorts before every character of a name, so positions have the order of this loop.
         let position = format!("{} {}", table.name, index.as_deref().unwrap_or_default());

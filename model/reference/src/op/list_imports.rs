@@ -26,14 +26,14 @@ pub(crate) fn list_imports(
     let limit = service.page_limit(input.page_size, PAGE_SIZE_DEFAULT);
     let has_prefixes = service.choices.lists_import_prefixes();
     let imports = &service.tenant(call.caller).imports;
-    let belongs_to_table = |import: &&Import| {
-        table.as_ref().is_none_or(|table| {
-            table.in_caller_region && import.table_arn == table_arn(call.caller, table.name)
-        })
+    let after = start_after_arn.as_deref();
+    let found: &mut dyn Iterator<Item = &Import> = match table {
+        None => &mut imports.iter_descending(after),
+        Some(table) if table.in_caller_region => {
+            &mut imports.of_table_descending(table_arn(call.caller, table.name), after)
+        }
+        Some(_) => &mut std::iter::empty(),
     };
-    let found = imports
-        .iter_descending(start_after_arn.as_deref())
-        .filter(belongs_to_table);
     let (page, next_token) = tokens.page(found, limit, |import| &import.arn);
     let summaries = page.iter().map(|it| it.summary(call.now_us, has_prefixes));
     Ok(ListImportsOutput {

@@ -31,6 +31,7 @@ pub(crate) fn remove_table(tenant: &mut Tenant, storage: &mut Storage, name: &st
     let Some(table) = tenant.tables.remove(name) else {
         unreachable!("table {name} was deleted twice")
     };
+    tenant.tables_with_insights.remove(name);
     storage.drop_table(table.store, now);
 }
 

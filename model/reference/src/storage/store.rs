@@ -20,6 +20,7 @@ mod search;
 mod segments;
 mod snapshot;
 mod statistics;
+mod write_log;
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -46,7 +47,9 @@ use recent::RecentWrites;
 use search::search_all;
 use segments::HashOrder;
 use statistics::Statistics;
+use write_log::WriteLog;
 
+use crate::merge::merge_by;
 use crate::table::Window;
 
 /// How many versions each write examines for garbage collection. A write adds only one, so collection keeps up.
@@ -63,6 +66,7 @@ pub(crate) struct Store {
     /// version, and every version that is kept only because it is pinned.
     gc_queue: GcQueue<Key>,
     recent: RecentWrites,
+    write_log: WriteLog,
     indexes: Vec<IndexStore>,
     hash_order: Option<HashOrder<Key>>,
     /// Dropped indexes, orders and TTL queues that are being freed.
@@ -166,28 +170,11 @@ impl Store {
         deleted: Vec<(&'a Key, &'a Arc<Item>)>,
         keys: (Bound<&'a Key>, Bound<&'a Key>),
     ) -> impl Iterator<Item = (&'a Key, &'a Arc<Item>)> {
-        let mut live = search_all(
-            self.live_items.range::<Key, _>(keys),
-            snapshot,
-            self.step_size.0,
-        )
-        .peekable();
-        let mut deleted = deleted
-            .into_iter()
-            .filter(move |(key, _)| keys.contains(*key))
-            .peekable();
-        std::iter::from_fn(move || {
-            let deleted_is_next = match (live.peek(), deleted.peek()) {
-                (Some((live, _)), Some((deleted, _))) => deleted < live,
-                (None, _) => true,
-                (Some(_), None) => false,
-            };
-            if deleted_is_next {
-                deleted.next()
-            } else {
-                live.next()
-            }
-        })
+        let live = self.live_items.range::<Key, _>(keys);
+        let live = search_all(live, snapshot, self.step_size.0);
+        let deleted = deleted.into_iter();
+        let deleted = deleted.filter(move |(key, _)| keys.contains(*key));
+        merge_by(deleted, live, |deleted, live| deleted.0 < live.0)
     }
 
     /// Writes an item, or deletes it if `item` is `None`. `at` is the position of this commit. If an index is updated
@@ -255,6 +242,7 @@ impl Store {
             }
             (None, None) => {}
         }
+        self.write_log.push(at, key);
         self.recent.push(at.instant_us, key, before);
         self.sweep(at.instant_us, VERSIONS_SWEPT_PER_WRITE);
         visible_us

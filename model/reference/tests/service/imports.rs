@@ -231,3 +231,30 @@ fn an_import_ends_only_after_its_table_is_active() {
         assert!(aws.now_us - started_us < 1_000 * SECOND_US);
     }
 }
+
+/// IMPORT-043.
+#[test]
+fn the_imports_of_a_table_are_listed_in_pages_until_they_expire() {
+    let mut aws = TestService::with_fixed_delays();
+    let mut arns = Vec::new();
+    for (number, table) in ["music", "music-2", "music"].into_iter().enumerate() {
+        let token = json!({"ClientToken": format!("token-{number}")});
+        let arn = text(&aws.start_import(table, token)["ImportArn"]);
+        aws.wait_for_import(&arn);
+        aws.ok("DeleteTable", json!({"TableName": table}));
+        aws.advance_s(600);
+        arns.push(arn);
+    }
+    let list = |aws: &mut TestService, token: &Value| {
+        let input = json!({"TableArn": table_arn("music"), "PageSize": 1, "NextToken": token});
+        aws.ok("ListImports", input)
+    };
+    let first = list(&mut aws, &Value::Null);
+    let second = list(&mut aws, &first["NextToken"]);
+    assert_eq!(first["ImportSummaryList"][0]["ImportArn"], arns[2]);
+    assert_eq!(second["ImportSummaryList"][0]["ImportArn"], arns[0]);
+    assert_eq!(second.get("NextToken"), None);
+    aws.advance_s(91 * 24 * 3_600);
+    assert_eq!(list(&mut aws, &Value::Null)["ImportSummaryList"], json!([]));
+    aws.service.check_invariants().unwrap();
+}

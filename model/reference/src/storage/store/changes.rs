@@ -1,6 +1,6 @@
 //! The net change of each key between two snapshots (EXPORT-INCR-011).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeBounds as _;
 use std::sync::Arc;
 
@@ -10,6 +10,12 @@ use lookback_protocol::value::Item;
 use super::Store;
 use super::chain::{Position, VersionChain};
 use super::snapshot::Snapshot;
+
+/// A period with at most one write for this many items is read from the write log, in one page. After more writes, a walk
+/// over all keys costs little more, and can be cut into pages.
+const ITEMS_PER_LOGGED_WRITE_MIN: usize = 16;
+/// A walk over this many keys is always short enough.
+const WALKED_KEYS_MAX: usize = 1_000;
 
 /// The net change of one key.
 #[derive(Debug)]
@@ -75,11 +81,41 @@ impl Store {
         keys_max: usize,
     ) -> (Vec<(&'a Key, KeyChange<'a>)>, Option<&'a Key>) {
         let (from, to) = (from.cutoff_range().0, to.cutoff_range().0);
+        if after.is_none()
+            && let Some(written) = self.few_written_keys(from, to)
+        {
+            let live = written.iter();
+            let live = live.filter_map(|key| self.live_items.get_key_value(*key));
+            let is_written = |key: &Key| written.contains(key);
+            return (self.changes(from, to, live, is_written), None);
+        }
         let deleted_count = self.deleted.alive_between(from, to).count();
         let (keys, last_key) = self.next_page_key_range(after, keys_max, deleted_count);
+        let live = self.live_items.range::<Key, _>(keys);
+        let changes = self.changes(from, to, live, |key| keys.contains(key));
+        (changes, last_key)
+    }
+
+    /// The keys that may have been written between two positions, if they are known and few.
+    fn few_written_keys(&self, from: Position, to: Position) -> Option<BTreeSet<&Key>> {
+        let keys = self
+            .write_log
+            .keys_between(from.instant_us, to.instant_us)?;
+        let walked_max = WALKED_KEYS_MAX.max(keys.len() * ITEMS_PER_LOGGED_WRITE_MIN);
+        (self.live_items.len() > walked_max).then(|| keys.collect())
+    }
+
+    /// The changes of the keys that `is_selected`, in key order. `live` has those of them that exist now.
+    fn changes<'a>(
+        &'a self,
+        from: Position,
+        to: Position,
+        live: impl Iterator<Item = (&'a Key, &'a VersionChain)>,
+        is_selected: impl Fn(&Key) -> bool,
+    ) -> Vec<(&'a Key, KeyChange<'a>)> {
         let mut deleted: BTreeMap<&Key, ChangeBuilder<'_>> = BTreeMap::new();
         let deleted_items = self.deleted.alive_between(from, to);
-        for (key, deleted_at, chain) in deleted_items.filter(|(key, ..)| keys.contains(*key)) {
+        for (key, deleted_at, chain) in deleted_items.filter(|(key, ..)| is_selected(key)) {
             deleted
                 .entry(key)
                 .or_default()
@@ -87,7 +123,7 @@ impl Store {
         }
         let mut changes = Vec::new();
         let mut deleted = deleted.into_iter().peekable();
-        for (key, chain) in self.live_items.range::<Key, _>(keys) {
+        for (key, chain) in live {
             while let Some((deleted_key, builder)) =
                 deleted.next_if(|(deleted_key, _)| *deleted_key < key)
             {
@@ -101,6 +137,6 @@ impl Store {
         changes.extend(
             deleted.filter_map(|(deleted_key, builder)| Some((deleted_key, builder.finish()?))),
         );
-        (changes, last_key)
+        changes
     }
 }

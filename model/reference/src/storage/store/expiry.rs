@@ -149,7 +149,7 @@ mod tests {
 
     #[test]
     fn other_types_and_absurd_times_expire_nothing() {
-        assert_eq!(due_s(AttributeValue::S("1800000100".to_owned())), None);
+        assert_eq!(due_s(AttributeValue::S("1800000100".into())), None);
         for time in ["9e30", "9e125", "1e-130", "0", "-1800000100.5"] {
             assert_eq!(due_s(number(time)), None, "{time}");
         }

@@ -64,7 +64,8 @@ impl ScanProgress {
 impl Store {
     /// Advances each index backfill by one step, then does up to `versions_max` steps of garbage collection. A step
     /// frees one entry of a [`Discarded`] structure or, if there is none, examines at most one version of a live key
-    /// and one of a deleted item, and frees them unless they are still needed. Stops early when nothing is due.
+    /// and one of a deleted item, and frees them unless they are still needed. It also forgets one old entry of the
+    /// write log. Stops early when nothing is due.
     pub(in crate::storage) fn sweep(&mut self, now_us: i64, versions_max: usize) {
         self.backfill_step();
         let horizon_us = self.retention.horizon_us(now_us);
@@ -77,7 +78,8 @@ impl Store {
                 Some(_) => self.collect_deleted_table(horizon_us),
             };
             let examined_deleted = self.deleted.collect_one(&self.retention, horizon_us);
-            if !examined_live && !examined_deleted {
+            let forgot_write = self.write_log.forget_one(horizon_us);
+            if !examined_live && !examined_deleted && !forgot_write {
                 return;
             }
         }
@@ -124,6 +126,7 @@ impl Store {
         for _ in 0..versions_max {
             let freed = self.free_discarded()
                 || self.free_gc_queue_entry()
+                || self.write_log.forget_one(i64::MAX)
                 || self.deleted.free_one()
                 || self.free_live_version();
             if !freed {

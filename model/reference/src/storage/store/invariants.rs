@@ -38,6 +38,13 @@ impl Store {
             "{id:?} contains {totals:?} but counts {:?}",
             self.live_totals
         );
+        let writes = self.live_items.iter().flat_map(|(key, chain)| {
+            (0..chain.len()).filter_map(move |index| Some((chain.get(index)?.at, key)))
+        });
+        ensure!(
+            self.write_log.contains_all(writes),
+            "the write log of {id:?} lacks a version"
+        );
         ensure!(
             (self.hash_order.iter()).all(|it| it.is_consistent_with(latest(&self.live_items))),
             "the segments of {id:?} differ from its items"

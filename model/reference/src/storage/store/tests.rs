@@ -33,7 +33,7 @@ fn item(pk: &str, value: u32) -> Arc<Item> {
     Arc::new(
         attributes
             .into_iter()
-            .map(|(name, text)| (name.to_owned(), AttributeValue::S(text)))
+            .map(|(name, text)| (name.to_owned(), AttributeValue::S(text.into())))
             .collect(),
     )
 }
@@ -403,4 +403,45 @@ fn the_invariant_check_detects_a_corrupted_store() {
     assert!(
         violation(|fixture| _ = fixture.store.indexes[0].free_one()).contains("index by-value")
     );
+}
+
+/// The key, the time and the values of each change from instant 10 to instant 19, and the number of pages of 100 keys.
+fn changes_in_pages(store: &Store) -> (Vec<String>, usize) {
+    let [from, to] = [9, 19].map(|instant_us| Snapshot::At { instant_us });
+    let (mut changes, mut page_count, mut after) = (Vec::new(), 0, None);
+    loop {
+        let (page, last) = store.changes_page((&from, &to), after, 100);
+        changes.extend(page.iter().map(|it| format!("{it:?}")));
+        (page_count, after) = (page_count + 1, last);
+        if after.is_none() {
+            return (changes, page_count);
+        }
+    }
+}
+
+#[test]
+fn the_changes_of_a_large_table_are_found_without_a_walk_while_its_log_has_them() {
+    let mut fixture = StoreWithClock {
+        store: Store::new(0, 100),
+        ..StoreWithClock::default()
+    };
+    (0..3_000).for_each(|number| fixture.put(1, &number.to_string(), 0));
+    fixture.put(9, "1", 1);
+    fixture.put(10, "2", 1);
+    fixture.delete(11, "3");
+    fixture.delete(12, "4");
+    fixture.put(13, "4", 1);
+    fixture.put(14, "new", 1);
+    fixture.put(15, "brief", 1);
+    fixture.delete(16, "brief");
+    fixture.put(19, "5", 1);
+    fixture.delete(20, "5");
+    fixture.put(20, "2", 2);
+    fixture.put(20, "6", 1);
+    fixture.store.retention_mut().pin_period(10, 20);
+    let (changes, page_count) = changes_in_pages(&fixture.store);
+    assert_eq!((changes.len(), page_count), (5, 1));
+    // The pin keeps the versions, but not the log.
+    fixture.store.sweep(200, 10_000);
+    assert_eq!(changes_in_pages(&fixture.store), (changes, 30));
 }

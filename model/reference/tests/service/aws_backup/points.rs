@@ -205,3 +205,33 @@ fn rule_9_an_adversarial_vault_is_not_empty_at_once() {
     assert!(is_deleted_at_once(TestService::with_aws_delays()));
     assert!(!(0..4).map(TestService::adversarial).all(is_deleted_at_once));
 }
+
+#[test]
+fn each_listing_of_points_keeps_to_its_vault_and_table() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    aws.backup_ok("CreateBackupVault", json!({"BackupVaultName": "main-2"}));
+    aws.create_table("Music2");
+    let other_table = json!({"ResourceArn": format!("{MUSIC}2")});
+    let first = aws.point(json!({}));
+    let of_other_table = aws.point(other_table);
+    let backup = aws.backup("Music");
+    let in_other_vault = aws.point(json!({"BackupVaultName": "main-2"}));
+    let mut list = |operation: &str, input: Value, member: &str| {
+        let input = merged(input, json!({"MaxResults": 1}));
+        aws.pages(operation, input, member).concat()
+    };
+    let (table, arn) = (json!({"ResourceArn": MUSIC}), "RecoveryPointArn");
+    assert_eq!(
+        list("ListRecoveryPointsByResource", table, arn),
+        [&*in_other_vault, &backup, &first]
+    );
+    let (main, last) = (json!({"BackupVaultName": "main"}), "LastRecoveryPointArn");
+    assert_eq!(
+        list("ListProtectedResourcesByBackupVault", main, last),
+        [&*of_other_table, &first]
+    );
+    assert_eq!(
+        list("ListProtectedResources", json!({}), last),
+        [of_other_table, in_other_vault]
+    );
+}
