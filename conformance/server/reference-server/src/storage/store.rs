@@ -155,7 +155,15 @@ impl Store {
 
     /// All buckets, sorted by name.
     pub fn buckets(&self) -> Vec<(String, Bucket)> {
-        self.buckets.all()
+        self.buckets_starting_at("").collect()
+    }
+
+    /// The buckets whose names are at least `first`, sorted by name.
+    pub fn buckets_starting_at(
+        &self,
+        first: &str,
+    ) -> impl Iterator<Item = (String, Bucket)> + use<'_> {
+        self.buckets.starting_at(first)
     }
 
     /// Deletes an empty bucket.

@@ -140,25 +140,26 @@ pub fn list_output_v2(input: ListObjectsV2Input, mut page: Page) -> ListObjectsV
     }
 }
 
-/// The ListBuckets response, from all of the caller's buckets in the order of their names.
-pub fn page_of_buckets(input: ListBucketsInput, mut buckets: Vec<Bucket>) -> ListBucketsOutput {
+/// The ListBuckets response, from the caller's buckets in the order of their names, none of them before the prefix. It
+/// reads no further than the first bucket of the next page.
+pub fn page_of_buckets(
+    input: &ListBucketsInput,
+    from_prefix: impl Iterator<Item = Bucket>,
+) -> ListBucketsOutput {
     let prefix = input.prefix.as_deref().unwrap_or_default();
-    buckets.retain(|it| {
-        it.name
-            .as_ref()
-            .is_some_and(|name| name.starts_with(prefix))
-            && it.name > input.continuation_token
-            && (input.bucket_region.is_none() || it.bucket_region == input.bucket_region)
-    });
+    let mut selected = from_prefix
+        .take_while(|it| it.name.as_ref().is_some_and(|it| it.starts_with(prefix)))
+        .filter(|it| it.name > input.continuation_token)
+        .filter(|it| input.bucket_region.is_none() || it.bucket_region == input.bucket_region);
     let page_size = input.max_buckets.and_then(|it| usize::try_from(it).ok());
     let page_size = page_size.map_or(usize::MAX, |it| it.max(1));
-    let is_truncated = buckets.len() > page_size;
-    buckets.truncate(page_size);
+    let buckets = Vec::from_iter(selected.by_ref().take(page_size));
+    let is_truncated = buckets.len() == page_size && selected.next().is_some();
     let last = buckets.last().filter(|_| is_truncated);
     ListBucketsOutput {
         continuation_token: last.and_then(|it| it.name.clone()),
         buckets: Some(buckets),
-        prefix: input.prefix,
+        prefix: input.prefix.clone(),
         owner: None,
     }
 }

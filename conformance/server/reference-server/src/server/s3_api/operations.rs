@@ -98,19 +98,21 @@ impl S3 for Operations {
         request: S3Request<ListBucketsInput>,
     ) -> S3Result<S3Response<ListBucketsOutput>> {
         let signer = signer(&request);
-        let mut owned = self.store.buckets();
-        owned.retain(|(_, stored)| is_owned_by(stored, signer));
+        let input = &request.input;
+        let first = input
+            .prefix
+            .as_deref()
+            .max(input.continuation_token.as_deref());
+        let stored = self.store.buckets_starting_at(first.unwrap_or_default());
+        let owned = stored.filter(|(_, stored)| is_owned_by(stored, signer));
         let bucket = |(name, stored): (String, crate::storage::store::Bucket)| Bucket {
             bucket_region: self.settings.with(&name, |it| it.region().to_owned()).ok(),
             bucket_arn: None,
             name: Some(name),
             creation_date: Some(stored.created.into()),
         };
-        let buckets = owned.into_iter().map(bucket).collect();
-        Ok(S3Response::new(convert::page_of_buckets(
-            request.input,
-            buckets,
-        )))
+        let page = convert::page_of_buckets(input, owned.map(bucket));
+        Ok(S3Response::new(page))
     }
 
     async fn create_bucket(

@@ -263,6 +263,8 @@ async fn declared_filters_and_conditions_are_obeyed() {
     for (query, names) in [
         ("prefix=o", &["other"][..]),
         ("max-buckets=1&continuation-token=files", &["files-2"]),
+        ("prefix=files&continuation-token=files", &["files-2"]),
+        ("prefix=other&continuation-token=a", &["other"]),
         ("bucket-region=eu-west-1", &[]),
     ] {
         let text = send(&files.0, &format!("GET /?{query}"), &[], b"")

@@ -1,6 +1,7 @@
 //! Tracks buckets and maps their keys to the underlying object store.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
 use std::path::{Path as Folder, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
@@ -144,20 +145,23 @@ impl Buckets {
         bucket.ok_or_else(|| StoreError::NoSuchBucket(name.to_owned()))
     }
 
-    /// All buckets, sorted by name.
-    pub fn all(&self) -> Vec<(String, Bucket)> {
-        let names: Vec<String> = match self.folder() {
-            Some(folder) => {
-                let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-                let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
-                names.collect()
+    /// The buckets whose names are at least `first`, sorted by name. They are looked up as the iterator advances.
+    pub fn starting_at(&self, first: &str) -> impl Iterator<Item = (String, Bucket)> + use<'_> {
+        let in_folder = self.folder().map(|folder| {
+            let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+            let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+            BTreeSet::from_iter(names)
+        });
+        let next_name = move |from: Bound<&str>| {
+            let range = (from, Bound::Unbounded);
+            match &in_folder {
+                Some(names) => names.range::<str, _>(range).next().cloned(),
+                None => Some(self.created_here().range::<str, _>(range).next()?.0.clone()),
             }
-            None => self.created_here().keys().cloned().collect(),
         };
-        let with_metadata = |name: String| Some((name.clone(), self.get(&name).ok()?));
-        let mut buckets: Vec<_> = names.into_iter().filter_map(with_metadata).collect();
-        buckets.sort_by(|left, right| left.0.cmp(&right.0));
-        buckets
+        let first = next_name(Bound::Included(first));
+        std::iter::successors(first, move |name| next_name(Bound::Excluded(name)))
+            .filter_map(|name| Some((name.clone(), self.get(&name).ok()?)))
     }
 
     /// Deletes an empty bucket.

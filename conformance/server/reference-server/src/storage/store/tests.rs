@@ -68,3 +68,15 @@ fn a_transfer_of_another_account_needs_an_allow() {
     );
     assert!(may(other, "PutObject") && !may(other, "GetObject"));
 }
+
+#[test]
+fn buckets_are_looked_up_only_as_a_page_needs_them() {
+    let (store, _) = slow_store();
+    for name in ["a", "b", "c", "d"] {
+        store.create_bucket(name, None).unwrap();
+    }
+    let mut names = store.buckets_starting_at("b").map(|(name, _)| name);
+    assert_eq!(names.next().unwrap(), "b");
+    store.create_bucket("e", None).unwrap();
+    assert_eq!(Vec::from_iter(names), ["c", "d", "e", "files"]);
+}
