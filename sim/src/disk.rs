@@ -45,7 +45,7 @@ impl<W> Clone for Piece<W> {
 /// The disk of a node. It outlives crashes.
 #[derive(Debug)]
 pub struct Disk<W = Records> {
-    files: RefCell<BTreeMap<String, File<W>>>,
+    files: RefCell<BTreeMap<Rc<str>, File<W>>>,
     /// Minimum and maximum duration of a sync.
     sync_us: Cell<(i64, i64)>,
     /// While set, syncs block.
@@ -140,7 +140,7 @@ impl<W: Encode> Disk<W> {
         if let Some(file) = files.get_mut(name) {
             change(file);
         } else {
-            change(files.entry(name.to_owned()).or_insert(File {
+            change(files.entry(name.into()).or_insert(File {
                 synced: Vec::new(),
                 replacement: None,
                 appended: Vec::new(),
@@ -153,7 +153,7 @@ impl<W: Encode> Disk<W> {
     pub async fn sync(&self, rng: &SeededRng) {
         // The sync does not cover writes made while it is in progress.
         // For each dirty file: its name, the number of unsynced appends, and whether it was replaced.
-        let pending: Vec<(String, usize, bool)> = {
+        let pending: Vec<(Rc<str>, usize, bool)> = {
             let files = self.files.borrow();
             let dirty = files
                 .iter()
@@ -161,7 +161,7 @@ impl<W: Encode> Disk<W> {
             dirty
                 .map(|(name, file)| {
                     let replaced = file.replacement.is_some();
-                    (name.clone(), file.appended.len(), replaced)
+                    (Rc::clone(name), file.appended.len(), replaced)
                 })
                 .collect()
         };
@@ -215,7 +215,7 @@ impl<W: Encode> Disk<W> {
 
     /// The names of the files.
     pub fn names(&self) -> Vec<String> {
-        self.files.borrow().keys().cloned().collect()
+        self.files.borrow().keys().map(Rc::to_string).collect()
     }
 
     /// The content of a file, including unsynced writes.

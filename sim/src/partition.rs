@@ -8,6 +8,7 @@ mod transaction;
 mod write;
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use lookback_protocol::item_op::ItemRules;
 use lookback_protocol::key::{KeyAttribute, KeySchema, KeyType};
@@ -39,9 +40,9 @@ pub struct PartitionMeta {
     /// The nodes that hold it.
     pub replicas: Vec<NodeId>,
     /// The table's primary key schema.
-    pub key_schema: Vec<KeySchemaElement>,
+    pub key_schema: Rc<[KeySchemaElement]>,
     /// The types of the key attributes.
-    pub definitions: Vec<AttributeDefinition>,
+    pub definitions: Rc<[AttributeDefinition]>,
     pub ttl_attribute: Option<String>,
 }
 

@@ -47,14 +47,12 @@ impl Recorder {
     pub fn call(&self, client: u32, request: &Request) -> u64 {
         let id = self.call_count.get() + 1;
         self.call_count.set(id);
-        let mut body = Vec::new();
-        request.to_json(&mut body);
         self.push(Entry::Call(Call {
             id,
             at_us: runtime::now_us(),
             client,
             op: request.operation().name().to_owned(),
-            input: raw_json(body),
+            input: request.to_raw_json(),
         }));
         id
     }
@@ -63,11 +61,7 @@ impl Recorder {
     pub fn returned(&self, id: u64, result: Option<&Result<Response, ServiceError>>) {
         let mut returned = empty_return(id);
         match result {
-            Some(Ok(response)) => {
-                let mut body = Vec::new();
-                response.to_json(&mut body);
-                returned.output = Some(raw_json(body));
-            }
+            Some(Ok(response)) => returned.output = Some(response.to_raw_json()),
             Some(Err(error)) => {
                 returned.error = Some(error.code.name().to_owned());
                 returned.output = Some(raw_json(error_body(error)));

@@ -13,6 +13,7 @@ use std::rc::Rc;
 use futures::future::LocalBoxFuture;
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::item_op::ItemRules;
+use lookback_protocol::value::Item;
 use lookback_protocol::wire::{Request, Response, WireItem, item_from_wire};
 
 use crate::calls::GroupClient;
@@ -161,9 +162,13 @@ impl Role for Router {
 impl TableRoute {
     /// The partition and storage key of an item or of a primary key.
     fn locate(&self, item_or_key: &WireItem) -> Result<(PartitionMeta, String), ServiceError> {
-        let item_or_key = item_from_wire(item_or_key.clone())?;
-        let Some(storage_key) = storage_key_of(&self.rules, &item_or_key) else {
-            self.rules.key.key_of_item(&item_or_key)?;
+        self.locate_item(&item_from_wire(item_or_key.clone())?)
+    }
+
+    /// The same for one whose values have been validated.
+    fn locate_item(&self, item_or_key: &Item) -> Result<(PartitionMeta, String), ServiceError> {
+        let Some(storage_key) = storage_key_of(&self.rules, item_or_key) else {
+            self.rules.key.key_of_item(item_or_key)?;
             return Err(ServiceError::validation("no key"));
         };
         let meta = self

@@ -5,7 +5,7 @@
 //! Each run gets a new OS thread, because the standard library's hash seeds depend on the thread's history. Madsim's sleeps last
 //! at least a millisecond and its wake-ups have nanoseconds of jitter; [`Pace`] can scale time to hide both.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::future::Future;
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -31,6 +31,17 @@ pub enum Pace {
 thread_local! {
     /// The time scale of the run on this thread.
     static PACE: Cell<Pace> = const { Cell::new(Pace::Real) };
+    /// The clock of the run on this thread. Finding it through madsim takes longer than reading it.
+    static CLOCK: RefCell<Option<TimeHandle>> = const { RefCell::new(None) };
+}
+
+/// Empties [`CLOCK`] before the runtime ends, even in a panic, because the clock's timers refer to tasks.
+struct ClockGuard;
+
+impl Drop for ClockGuard {
+    fn drop(&mut self) {
+        CLOCK.take();
+    }
 }
 
 /// Runs a simulation to its end on a thread of its own.
@@ -47,7 +58,11 @@ where
         let thread = thread.spawn_scoped(scope, move || {
             PACE.set(pace);
             let runtime = Runtime::with_seed_and_config(seed, madsim::Config::default());
-            runtime.block_on(simulation())
+            let _guard = ClockGuard;
+            runtime.block_on(async {
+                CLOCK.set(Some(TimeHandle::current()));
+                simulation().await
+            })
         });
         thread.map(std::thread::ScopedJoinHandle::join)
     });
@@ -66,7 +81,8 @@ pub fn now_us() -> i64 {
 
 /// The virtual time since the run began, in microseconds.
 pub fn elapsed_us() -> i64 {
-    let elapsed = TimeHandle::current().elapsed();
+    let elapsed = CLOCK.with_borrow(|clock| clock.as_ref().map(TimeHandle::elapsed));
+    let elapsed = elapsed.unwrap_or_else(|| TimeHandle::current().elapsed());
     let us = match PACE.get() {
         Pace::Real => elapsed.as_micros(),
         Pace::Exact => elapsed.as_millis(),

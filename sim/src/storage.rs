@@ -59,8 +59,8 @@ pub struct Storage {
     /// The replicas to create in the next round, each with its initial state and the channel for the response.
     new_groups: RefCell<Vec<(GroupId, StateMachine, oneshot::Sender<Answer>)>>,
     waker: RefCell<Option<Waker>>,
-    /// The groups that have work for the next round.
-    dirty_groups: RefCell<BTreeSet<GroupId>>,
+    /// The groups that have work for the next round. A group may be listed twice.
+    dirty_groups: RefCell<Vec<GroupId>>,
     /// The election and heartbeat timers.
     alarms: RefCell<Alarms>,
     /// The groups whose log this node is archiving.
@@ -146,9 +146,7 @@ impl Storage {
             _ => now_us + self.random_election_timeout_us(),
         };
         let ignores_data_loss = self.host.world.plan.plants(PlantedBug::LossForgiven);
-        let may_have_lost_data = self
-            .disk
-            .may_be_incomplete(&Replica::file_name(replica.group));
+        let may_have_lost_data = self.disk.may_be_incomplete(&replica.file);
         replica.may_have_lost_data = may_have_lost_data && !ignores_data_loss;
         self.update_timer(&replica);
         self.mark_dirty(replica.group);
@@ -157,7 +155,7 @@ impl Storage {
 
     /// Schedules a group for the next round.
     fn mark_dirty(&self, group: GroupId) {
-        self.dirty_groups.borrow_mut().insert(group);
+        self.dirty_groups.borrow_mut().push(group);
         self.wake();
     }
 
@@ -192,7 +190,7 @@ impl Storage {
     }
 
     /// The partitions among `groups` that this node leads and that have unarchived records.
-    pub(crate) fn led_groups_with_records(&self, groups: &BTreeSet<GroupId>) -> Vec<GroupId> {
+    pub(crate) fn led_groups_with_records(&self, groups: &[GroupId]) -> Vec<GroupId> {
         let replicas = self.replicas.borrow();
         let led = groups.iter().filter_map(|group| replicas.get(group));
         let led = led.filter(|replica| match &replica.machine {

@@ -292,10 +292,10 @@ impl World {
         // Raft elects one leader per term, unless a vote is lost to a planted bug or to a disk that drops synced data.
         debug_assert!(
             self.plan.bug.is_some()
-                || self.any_disk_lost_data()
                 || known.is_none_or(
                     |(known_term, known_leader)| known_term != term || known_leader == node
-                ),
+                )
+                || self.any_disk_lost_data(),
             "group {} has two leaders in term {term}",
             replica.group
         );

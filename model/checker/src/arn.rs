@@ -61,7 +61,7 @@ impl Home {
         ];
         let arns = members
             .iter()
-            .filter_map(|it| Arn::parse(output.pointer(it)?.as_str()?));
+            .filter_map(|it| Arn::parse(crate::relations::at(output, it)?.as_str()?));
         self.0
             .extend(arns.map(|it| (it.region.to_owned(), it.account.to_owned())));
     }

@@ -15,7 +15,8 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use self::compare::{Mismatch, at, compare};
+pub use self::compare::at;
+use self::compare::{Mismatch, compare};
 use self::data::{Conditions, DATA, Presence, Relation, View};
 use self::source::{CREATED_BY, Flaws};
 pub use self::source::{Flaw, SOURCE_CLAUSE};

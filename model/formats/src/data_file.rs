@@ -13,8 +13,28 @@ use crate::format::{Format, write_records};
 /// The gzip header's code for an unknown operating system, which DynamoDB writes.
 const UNKNOWN_OS: u8 = 255;
 
+/// The header, an empty block, and the checksum and length of no bytes.
+const EMPTY_FILE: [u8; 20] = [
+    0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, UNKNOWN_OS, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0,
+];
+
 /// Writes a data file and returns its record count.
 pub(crate) fn write_data_file(
+    format: Format,
+    is_indented: bool,
+    records: impl Iterator<Item = ExportRecord>,
+    out: &mut dyn Write,
+) -> io::Result<u64> {
+    let mut records = records.peekable();
+    // Most files of a small export are empty, and a compressor takes longer to set up than a few items take to compress.
+    if records.peek().is_none() {
+        out.write_all(&EMPTY_FILE)?;
+        return out.flush().map(|()| 0);
+    }
+    compress(format, is_indented, records, out)
+}
+
+fn compress(
     format: Format,
     is_indented: bool,
     records: impl Iterator<Item = ExportRecord>,
@@ -93,5 +113,17 @@ impl<R> std::fmt::Debug for RecordReader<R> {
             .field("format", &self.format)
             .field("line", &self.line_number)
             .finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_empty_file_is_what_the_compressor_writes() {
+        let mut file = Vec::new();
+        compress(Format::Ion, false, std::iter::empty(), &mut file).unwrap();
+        assert_eq!(file, EMPTY_FILE);
     }
 }

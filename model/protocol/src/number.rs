@@ -343,25 +343,25 @@ fn zeros(count: usize) -> &'static str {
 impl Number {
     /// Writes the coefficient's digits to the end of the buffer.
     fn digits<'b>(&self, buffer: &'b mut [u8; SIGNIFICANT_DIGITS_MAX as usize]) -> &'b str {
-        let mut rest = self.coefficient();
-        let mut start = buffer.len();
-        for slot in buffer.iter_mut().rev() {
-            // Most numbers fit in 64 bits, whose division is several times faster.
-            let digit = match u64::try_from(rest) {
-                Ok(0) => break,
-                Ok(small) => {
-                    rest = u128::from(small / 10);
-                    small % 10
+        // A division of 128 bits is slow, so one splits the coefficient into halves that fit into 64.
+        const HALF: usize = SIGNIFICANT_DIGITS_MAX as usize / 2;
+        const UNIT: u128 = 10u128.pow(HALF as u32);
+        let halves = match self.coefficient() {
+            small @ ..UNIT => [small, 0],
+            large => [large % UNIT, large / UNIT],
+        };
+        buffer.fill(b'0');
+        for (slots, half) in buffer.rchunks_mut(HALF).zip(halves) {
+            let mut rest = half as u64;
+            for slot in slots.iter_mut().rev() {
+                if rest == 0 {
+                    break;
                 }
-                Err(_) => {
-                    let digit = rest % 10;
-                    rest /= 10;
-                    digit as u64
-                }
-            };
-            *slot = b'0' + digit as u8;
-            start -= 1;
+                *slot += (rest % 10) as u8;
+                rest /= 10;
+            }
         }
+        let start = buffer.len().saturating_sub(self.digit_count() as usize);
         buffer
             .get(start..)
             .and_then(|digits| std::str::from_utf8(digits).ok())

@@ -2,6 +2,9 @@
 
 use std::process::ExitCode;
 
+// Within a run, the allocator reads the virtual clock. That changes only when it returns free memory to the system.
+use lookback_allocator as _;
+
 #[cfg(all(madsim, unix))]
 mod simulate;
 

@@ -4,7 +4,6 @@
 
 mod planted;
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use super::{Snapshot, segment_name, snapshot_name};
@@ -29,7 +28,7 @@ struct Batch {
 
 impl Storage {
     /// Starts an upload task for each of these partitions that this node leads and that has unarchived records.
-    pub(crate) fn archive_soon(self: &Rc<Self>, groups: &BTreeSet<GroupId>) {
+    pub(crate) fn archive_soon(self: &Rc<Self>, groups: &[GroupId]) {
         for group in self.led_groups_with_records(groups) {
             if !self.begin_archiving(group) {
                 continue;

@@ -3,8 +3,6 @@
 //! A storage key is the hash value as eight hexadecimal digits, followed by the encoded primary key in hexadecimal. The order
 //! does not depend on the partitions, so a scan can resume after a split.
 
-use std::fmt::Write as _;
-
 use lookback_protocol::item_op::ItemRules;
 use lookback_protocol::value::Item;
 
@@ -20,10 +18,10 @@ pub fn storage_key_of(rules: &ItemRules, item: &Item) -> Option<String> {
     let key = rules.key.key_of_item(item).ok()?;
     let hash = hash_of(rules, item)?;
     let mut storage_key = String::with_capacity(8 + 2 * key.as_bytes().len());
-    // Writing to memory does not fail.
-    let _written = write!(storage_key, "{hash:08x}");
-    for byte in key.as_bytes() {
-        let _written = write!(storage_key, "{byte:02x}");
+    for byte in hash.to_be_bytes().iter().chain(key.as_bytes()) {
+        for digit in [byte >> 4, byte & 0xf] {
+            storage_key.push(char::from_digit(digit.into(), 16)?);
+        }
     }
     Some(storage_key)
 }

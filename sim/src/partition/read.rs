@@ -140,8 +140,8 @@ mod tests {
             low: 0,
             high: u32::MAX,
             replicas: Vec::new(),
-            key_schema: Vec::new(),
-            definitions: Vec::new(),
+            key_schema: [].into(),
+            definitions: [].into(),
             ttl_attribute: None,
         };
         let slot = Slot {

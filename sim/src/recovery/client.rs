@@ -7,11 +7,12 @@ use std::rc::Rc;
 
 use futures::channel::oneshot;
 use lookback_checker::history::{Entry, Fault};
+use lookback_checker::relations::at;
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::time::{HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US};
 use lookback_protocol::wire::{Operation, Request, Response};
 use lookback_traffic::recovery::JOB_OPERATIONS;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::coverage::CoveragePoint;
 use super::driver::Driver;
@@ -132,7 +133,7 @@ impl Client {
 
     /// Parses a JSON input as a request, and reports it if it is invalid.
     pub fn request(&self, operation: Operation, input: &Value) -> Option<Request> {
-        match Request::parse(operation, input.to_string().as_bytes()) {
+        match Request::parse(operation, &serde_json::to_vec(input).ok()?) {
             Ok(request) => Some(request),
             Err(error) => self.fail("a generated request is invalid", format!("{error:?}")),
         }
@@ -293,8 +294,8 @@ impl Client {
         input: &Value,
         allowed_errors: &[ErrorCode],
     ) -> Option<Reply> {
-        self.call_with(operation, || input.clone(), allowed_errors)
-            .await
+        let request = self.request(operation, input)?;
+        self.call_parsed(&request, allowed_errors).await
     }
 
     /// Like [`Self::call`], with a new input for each attempt.
@@ -304,9 +305,25 @@ impl Client {
         mut input: impl FnMut() -> Value,
         allowed_errors: &[ErrorCode],
     ) -> Option<Reply> {
+        self.retry(|| self.request(operation, &input()), allowed_errors)
+            .await
+    }
+
+    /// Like [`Self::call`], for a request that is parsed already.
+    async fn call_parsed(&self, request: &Request, allowed_errors: &[ErrorCode]) -> Option<Reply> {
+        self.retry(|| Some(request.clone()), allowed_errors).await
+    }
+
+    async fn retry(
+        &self,
+        mut next_request: impl FnMut() -> Option<Request>,
+        allowed_errors: &[ErrorCode],
+    ) -> Option<Reply> {
         let started_us = now_us();
         loop {
-            let (id, result) = self.send(self.request(operation, &input())?, None).await;
+            let request = next_request()?;
+            let operation = request.operation();
+            let (id, result) = self.send(request, None).await;
             let reply = |result| Some(Reply { id, result });
             match result {
                 Some(Ok(response)) => return reply(Ok(response)),
@@ -332,10 +349,22 @@ impl Client {
         allowed_errors: &[ErrorCode],
         extract: impl Fn(&Value) -> Option<T>,
     ) -> Option<T> {
-        let started_us = now_us();
+        let extract = |reply: Reply| extract(&reply.body().unwrap_or_default());
+        self.poll_replies(operation, input, allowed_errors, extract)
+            .await
+    }
+
+    /// Like [`Self::poll`], without turning each response into JSON.
+    pub async fn poll_replies<T>(
+        &self,
+        operation: Operation,
+        input: &Value,
+        allowed_errors: &[ErrorCode],
+        extract: impl Fn(Reply) -> Option<T>,
+    ) -> Option<T> {
+        let (started_us, request) = (now_us(), self.request(operation, input)?);
         loop {
-            let body = self.call(operation, input, allowed_errors).await?.body();
-            if let Some(value) = extract(&body.unwrap_or_default()) {
+            if let Some(value) = extract(self.call_parsed(&request, allowed_errors).await?) {
                 return Some(value);
             }
             self.back_off(operation, started_us).await?;
@@ -354,11 +383,15 @@ impl Client {
             self.driver.scenario.page_size,
             operation == Operation::ListExports,
         ) {
-            input = merged(input, serde_json::json!({ "Limit": size.get().min(100) }));
+            input = merged(input, json!({ "Limit": size.get().min(100) }));
         }
         loop {
             let reply = self.call(operation, &input, &[]).await?;
-            let next = reply.body()?.get_mut(cursor.0).map(Value::take);
+            let next = match &reply.result {
+                // The items are most of the response, and are not needed as JSON.
+                Ok(Response::Scan(page)) => page.last_evaluated_key.as_ref().map(|it| json!(it)),
+                _ => reply.body()?.get_mut(cursor.0).map(Value::take),
+            };
             pages.extend(reply.result);
             let Some(next) = next else { return Some(pages) };
             if pages.len() > 10_000 {
@@ -388,12 +421,12 @@ impl Drop for Client {
 
 /// The string at a JSON pointer.
 pub(super) fn string_at<'a>(body: &'a Value, pointer: &str) -> Option<&'a str> {
-    body.pointer(pointer)?.as_str()
+    at(body, pointer)?.as_str()
 }
 
 /// The timestamp at a JSON pointer, in microseconds.
 pub(super) fn timestamp_us_at(body: &Value, pointer: &str) -> Option<i64> {
-    Some((body.pointer(pointer)?.as_f64()? * 1e6).round() as i64)
+    Some((at(body, pointer)?.as_f64()? * 1e6).round() as i64)
 }
 
 pub(super) fn epoch_seconds(at_us: i64) -> f64 {

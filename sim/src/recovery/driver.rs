@@ -9,7 +9,7 @@ use futures::channel::oneshot;
 use futures::future::{RemoteHandle, join};
 use lookback_protocol::time::{DAY_US, MILLISECOND_US, SECOND_US};
 use lookback_protocol::wire::Operation;
-use lookback_traffic::dataset::Activity;
+use lookback_traffic::dataset::{Activity, ContentsCache};
 use lookback_traffic::recovery::situation::Pair;
 use lookback_traffic::recovery::{Id, Step};
 
@@ -52,6 +52,10 @@ pub(super) struct State {
     pub exact_writes: Vec<(Id, i64)>,
     /// The names of tables that may exist.
     pub used_names: BTreeSet<String>,
+    /// For the number of a table name, a suffix below which all are used or retired.
+    pub first_free_suffixes: BTreeMap<Id, u32>,
+    /// The items from which the datasets draw their next writes.
+    pub contents: ContentsCache,
     /// Table names that are never reused, because a delayed write to such a table may still arrive.
     pub retired_names: BTreeSet<String>,
     /// Descriptions of the operations that did not finish before the clients' deadline.

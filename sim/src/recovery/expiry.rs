@@ -116,7 +116,7 @@ impl Client {
         sleep_us(DELETION_US).await;
         let items = self.scan(TABLE).await?;
         let mut keys = Vec::from_iter(items.iter().filter_map(|item| match item.get("pk")? {
-            AttributeValue::S(key) => Some(key.as_str()),
+            AttributeValue::S(key) => Some(&**key),
             _ => None,
         }));
         keys.sort_unstable();

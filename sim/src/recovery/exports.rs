@@ -12,7 +12,7 @@ use lookback_protocol::error::ErrorCode;
 use lookback_protocol::export::{Change, ExportRecord};
 use lookback_protocol::time::{DAY_US, MINUTE_US, SECOND_US};
 use lookback_protocol::value::{AttributeValue, Item};
-use lookback_protocol::wire::Operation;
+use lookback_protocol::wire::{Operation, Response};
 use lookback_traffic::artefact::{
     apply_incremental_export, broken_rule, items_implied_by_old_images, raw,
 };
@@ -153,7 +153,7 @@ impl Client {
         let settled_us = self.exact_writes_us(table, 0..now_us() - MINUTE_US);
         let export = self.run_export(table, format, None, Some(filter)).await?;
         let is_exported = |at_us: &i64| {
-            let value = AttributeValue::S(at_us.to_string());
+            let value = AttributeValue::S(at_us.to_string().into());
             export
                 .items()
                 .iter()
@@ -330,12 +330,20 @@ impl Client {
         description_field: &str,
         status_pointer: &str,
     ) -> Option<Value> {
-        let if_finished = |body: &Value| {
-            body.get(description_field)
-                .filter(|it| string_at(it, status_pointer) != Some("IN_PROGRESS"))
-                .cloned()
+        let if_finished = |reply: Reply| {
+            let status = match reply.result.as_ref().ok()? {
+                Response::DescribeExport(it) => &it.export_description.as_ref()?.export_status,
+                Response::DescribeImport(it) => &it.import_table_description.import_status,
+                _ => return None,
+            };
+            if status.as_deref() == Some("IN_PROGRESS") {
+                return None;
+            }
+            reply.body()?.get_mut(description_field).map(Value::take)
         };
-        let description = self.poll(operation, input, &[], if_finished).await?;
+        let description = self
+            .poll_replies(operation, input, &[], if_finished)
+            .await?;
         let code = string_at(&description, "/FailureCode").unwrap_or_default();
         let is_import = operation == Operation::DescribeImport;
         if string_at(&description, status_pointer) == Some("COMPLETED")

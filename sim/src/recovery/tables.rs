@@ -8,13 +8,14 @@ use lookback_protocol::error::ErrorCode::{
 };
 use lookback_protocol::time::{DAY_US, MINUTE_US, SECOND_US};
 use lookback_protocol::value::Item;
+use lookback_protocol::wire::table::TableDescription;
 use lookback_protocol::wire::{Operation, Response};
 use lookback_traffic::artefact::raw;
 use lookback_traffic::dataset::{Activity, Dataset};
 use lookback_traffic::recovery::{Change, Id, NewTable, Place};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-use super::client::{Client, merged, string_at};
+use super::client::{Client, Reply, merged, string_at};
 use crate::Guarantee;
 use crate::runtime::{now_us, sleep_us};
 
@@ -34,13 +35,6 @@ pub(super) struct Table {
     has_changed_index: bool,
     has_ttl: bool,
     has_expiring_items: bool,
-}
-
-impl Table {
-    /// The fields of a CreateTable request for this table, without its name and indexes.
-    pub fn key_definition(&self) -> Map<String, Value> {
-        self.data.schema().definition(|_| false)
-    }
 }
 
 fn global_indexes(description: &Value) -> impl Iterator<Item = &Value> {
@@ -70,23 +64,30 @@ impl Client {
     /// Reserves an unused table name, `table-{number}-{suffix}`. The suffix avoids the names of tables that unanswered
     /// calls may have created.
     pub fn reserve_name(&self, number: Id) -> String {
-        let mut state = self.driver.state.borrow_mut();
-        let mut names = (0_u32..).map(|suffix| format!("table-{number}-{suffix}"));
-        let name = names.find(|name| {
-            !state.retired_names.contains(name) && state.used_names.insert(name.clone())
-        });
-        name.unwrap_or_default()
+        let state = &mut *self.state();
+        let suffix = state.first_free_suffixes.entry(number).or_default();
+        loop {
+            let name = format!("table-{number}-{suffix}");
+            *suffix += 1;
+            if !state.retired_names.contains(&name) && state.used_names.insert(name.clone()) {
+                return name;
+            }
+        }
     }
 
     /// Waits until a table and its indexes are ACTIVE, and returns its description.
-    pub async fn wait_until_active(&self, name: &str) -> Option<Value> {
-        let if_active = |body: &Value| {
-            let table = body.get("Table")?;
-            let indexes_ready =
-                global_indexes(table).all(|it| string_at(it, "/IndexStatus") == Some("ACTIVE"));
-            (indexes_ready && string_at(table, "/TableStatus")? == "ACTIVE").then(|| table.clone())
+    pub async fn wait_until_active(&self, name: &str) -> Option<TableDescription> {
+        let is_active = |status: &Option<String>| status.as_deref() == Some("ACTIVE");
+        let if_active = |reply: Reply| {
+            let Ok(Response::DescribeTable(output)) = reply.result else {
+                return None;
+            };
+            output.table.filter(|table| {
+                let mut indexes = table.global_secondary_indexes.iter().flatten();
+                is_active(&table.table_status) && indexes.all(|it| is_active(&it.index_status))
+            })
         };
-        self.poll(
+        self.poll_replies(
             Operation::DescribeTable,
             &json!({ "TableName": name }),
             &[ResourceNotFoundException],
@@ -100,9 +101,7 @@ impl Client {
         let description = self.wait_until_active(&name).await?;
         Some(Table {
             name,
-            arn: self
-                .required(string_at(&description, "/TableArn"), "TableArn")?
-                .to_owned(),
+            arn: self.required(description.table_arn, "TableArn")?,
             data: data.clone(),
             has_recovery: false,
             period_days: None,
@@ -166,7 +165,7 @@ impl Client {
             is_deleted: true,
             ..self.table(id)?
         };
-        let description = self.wait_until_active(&table.name).await?;
+        let description = json!(self.wait_until_active(&table.name).await?);
         self.write_around_instant(id, now_us() + 2 * SECOND_US);
         sleep_us(2 * SECOND_US).await;
         let input = json!({ "TableName": table.name });
@@ -178,17 +177,18 @@ impl Client {
             &description,
         )
         .await?;
-        self.poll(
+        self.poll_replies(
             Operation::DescribeTable,
             &input,
             &[ResourceNotFoundException],
-            Value::as_null,
+            |reply| reply.result.err(),
         )
         .await?;
         self.set_table(id, table.clone());
         // Lets the writers' last calls return before the name is reused.
         sleep_us(SECOND_US).await;
         self.state().used_names.remove(&table.name);
+        self.state().first_free_suffixes.clear();
         if table.has_recovery {
             let search = self.find_system_backup(id, string_at(&description, "/TableId"));
             let backup = self.test(Guarantee::SystemBackup, search).await?;
@@ -209,7 +209,8 @@ impl Client {
     pub async fn write_next_batch(&self, id: Id, activity: Activity) -> Option<()> {
         let table = self.table(id)?;
         let schema = table.data.schema();
-        for write in table.data.next_writes(activity) {
+        let writes = self.state().contents.next_writes(&table.data, activity);
+        for write in writes {
             let request = self.request(
                 Operation::from_name(write.operation)?,
                 &write.body(&schema, &table.name),
@@ -264,6 +265,10 @@ impl Client {
         self.call_recorded_once(Operation::DescribeTable, &input, &[], &Value::Null)
             .await?;
         let table = self.wait_until_active(name).await?;
+        if table.global_secondary_indexes.is_none() && table.local_secondary_indexes.is_none() {
+            return Some(());
+        }
+        let table = json!(table);
         let items: Vec<Item> = items.iter().map(|it| Item::clone(it)).collect();
         let local_indexes = table.get("LocalSecondaryIndexes").and_then(Value::as_array);
         for index in global_indexes(&table).chain(local_indexes.into_iter().flatten()) {
@@ -316,7 +321,7 @@ impl Client {
     /// Toggles a table's stream, its TTL or one of its global indexes, or provisions its capacity.
     pub async fn toggle_setting(&self, id: Id, change: Change) -> Option<()> {
         let mut table = self.table(id)?;
-        let description = self.wait_until_active(&table.name).await?;
+        let description = json!(self.wait_until_active(&table.name).await?);
         let (operation, request_fields) = match change {
             Change::ToggleStream => {
                 let enable =

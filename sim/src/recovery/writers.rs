@@ -7,7 +7,7 @@ use lookback_protocol::wire::Operation;
 use lookback_traffic::recovery::Id;
 use serde_json::{Map, Value, json};
 
-use super::client::{Client, Role, merged, string_at};
+use super::client::{Client, Role, merged};
 use super::coverage::CoveragePoint;
 use super::tables::Table;
 use crate::runtime::{Sleep, now_us};
@@ -58,7 +58,7 @@ impl Client {
             for (prefix, at_us) in [(1, at_us - 1), (2, at_us)] {
                 Sleep::until(at_us).await;
                 let table = writer.table(id).filter(|table| !table.is_deleted)?;
-                let key = key_of(&table, &format!("{prefix}{:07}", number % 10_000_000))?;
+                let key = key_of(&table, &format!("{prefix}{:07}", number % 10_000_000));
                 let item = merged(json!({ "writer": { "S": at_us.to_string() } }), key);
                 let input = json!({ "TableName": table.name, "Item": item });
                 let request = writer.request(Operation::PutItem, &input)?;
@@ -100,7 +100,7 @@ impl Client {
     /// Writes or reads one of a few items that all writers share. Returns whether a write was acknowledged, or
     /// `None` if the writer must stop.
     async fn write_or_read_shared_item(&self, table: &Table) -> Option<bool> {
-        let key = key_of(table, &self.rng.between(9_001, 9_006).to_string())?;
+        let key = key_of(table, &self.rng.between(9_001, 9_006).to_string());
         let value = json!({ "S": format!("c{}-{}", self.number, now_us()) });
         let operation = self.rng.weighted(OPERATIONS)?;
         let input = match operation {
@@ -136,14 +136,9 @@ pub(super) fn sent_us(item: &Item) -> Option<i64> {
 }
 
 /// The key whose attributes are these digits. Four or eight digits are valid as a string, as a number and as base64.
-fn key_of(table: &Table, digits: &str) -> Option<Map<String, Value>> {
-    let key_attribute = |it| {
-        Some((
-            string_at(it, "/AttributeName")?.to_owned(),
-            json!({ string_at(it, "/AttributeType")?: digits }),
-        ))
-    };
-    let definition = table.key_definition();
-    let attributes = definition.get("AttributeDefinitions")?.as_array()?;
-    attributes.iter().map(key_attribute).collect()
+fn key_of(table: &Table, digits: &str) -> Map<String, Value> {
+    let schema = table.data.schema();
+    let names = schema.range.into_iter().chain([schema.hash]);
+    let attribute = |name: &str| (name.to_owned(), json!({ schema.type_of(name): digits }));
+    names.map(attribute).collect()
 }

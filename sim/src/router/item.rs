@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use lookback_protocol::wire::item::{GetItemInput, GetItemOutput, PutItemOutput};
-use lookback_protocol::wire::{AnswerItem, Request, WireItem};
+use lookback_protocol::wire::{AnswerItem, Request, WireItem, item_from_wire};
 
 use super::{ApiResult, Router, TableRoute, unknown_outcome};
 use crate::bugs::PlantedBug;
@@ -61,10 +61,10 @@ impl Router {
 
     pub(super) async fn write(&self, table: &str, write: WriteRequest) -> ApiResult {
         let is_put = matches!(write, WriteRequest::Put(_));
-        let item_or_key = write.item_or_key().clone();
+        let item_or_key = item_from_wire(write.item_or_key().clone());
         let command = Rc::new(Command::Partition(PartitionCommand::Write(Box::new(write))));
         let address = |route: &TableRoute| {
-            let (meta, _) = route.locate(&item_or_key)?;
+            let (meta, _) = route.locate_item(item_or_key.as_ref().map_err(Clone::clone)?)?;
             let rpc = Rpc::Propose(meta.group, Rc::clone(&command));
             Ok((meta, rpc))
         };

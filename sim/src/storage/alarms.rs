@@ -34,13 +34,14 @@ impl Alarms {
         self.by_time.first().map(|(at_us, _)| *at_us)
     }
 
-    /// Removes the due alarms and returns their groups.
-    pub fn take_due(&mut self, now_us: i64) -> BTreeSet<GroupId> {
-        let later = self.by_time.split_off(&(now_us.saturating_add(1), 0));
-        let due = std::mem::replace(&mut self.by_time, later);
-        let groups: BTreeSet<GroupId> = due.into_iter().map(|(_, group)| group).collect();
-        for group in &groups {
-            self.by_group.remove(group);
+    /// Removes the due alarms and returns their groups, the earliest first.
+    pub fn take_due(&mut self, now_us: i64) -> Vec<GroupId> {
+        let mut groups = Vec::new();
+        while let Some(&(at_us, group)) = self.by_time.first()
+            && at_us <= now_us
+        {
+            self.set(group, None);
+            groups.push(group);
         }
         groups
     }
@@ -57,7 +58,7 @@ mod tests {
         alarms.set(3, Some(10));
         alarms.set(5, Some(20));
         assert_eq!(alarms.earliest_us(), Some(10));
-        assert_eq!(alarms.take_due(20), BTreeSet::from([3, 5]));
+        assert_eq!(alarms.take_due(20), [3, 5]);
         assert!(alarms.take_due(20).is_empty());
         assert_eq!(alarms.earliest_us(), Some(30));
     }

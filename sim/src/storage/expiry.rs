@@ -1,6 +1,5 @@
 //! The background task in which a partition's leader deletes expired items.
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use lookback_protocol::time::SECOND_US;
@@ -19,7 +18,7 @@ const RETRY_DELAY_US: i64 = 300_000;
 
 impl Storage {
     /// Starts a task that deletes expired items for each of these partitions that this node leads.
-    pub(super) fn spawn_expiry_tasks(self: &Rc<Self>, groups: &BTreeSet<GroupId>) {
+    pub(super) fn spawn_expiry_tasks(self: &Rc<Self>, groups: &[GroupId]) {
         for group in self.led_groups_with_expiring_items(groups) {
             if !self.expiring.borrow_mut().insert(group) {
                 continue;
@@ -33,7 +32,7 @@ impl Storage {
         }
     }
 
-    fn led_groups_with_expiring_items(&self, groups: &BTreeSet<GroupId>) -> Vec<GroupId> {
+    fn led_groups_with_expiring_items(&self, groups: &[GroupId]) -> Vec<GroupId> {
         let led_groups = groups.iter().copied().filter(|group| {
             let is_leader = self.inspect(*group, |replica| replica.is_leader());
             is_leader == Some(true) && self.next_expiry_s(*group).is_some()

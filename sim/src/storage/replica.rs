@@ -6,7 +6,7 @@ use std::rc::Rc;
 use futures::channel::oneshot;
 use noraft::{ClusterConfig, Log, LogEntries, LogIndex, LogPosition, Node, Term};
 
-use super::wal::{Records, Recovered};
+use super::wal::{Records, Recovered, drop_commands_after};
 use crate::bugs::PlantedBug;
 use crate::machine::{Applied, EntryPayload, StateMachine};
 use crate::message::{Answer, GroupId, NodeId, Outcome, RaftMessage};
@@ -19,6 +19,8 @@ const ENTRIES_KEPT_MAX: u64 = 400;
 #[derive(Debug)]
 pub struct Replica {
     pub group: GroupId,
+    /// The name of its write-ahead log.
+    pub file: String,
     /// The Raft library's state.
     pub raft: Node,
     /// The payloads of the log's entries, by index.
@@ -48,9 +50,6 @@ pub struct Replica {
     pub coverage_points: Vec<Sometimes>,
 }
 
-/// A Raft message and its recipient.
-pub type Outbound = (NodeId, RaftMessage);
-
 impl Replica {
     /// A replica of a group that begins with this state.
     pub fn new(group: GroupId, node: NodeId, voters: &[NodeId], machine: StateMachine) -> Self {
@@ -77,6 +76,7 @@ impl Replica {
         );
         Self {
             group,
+            file: Self::file_name(group),
             applied: raft.log().snapshot_position().index.get(),
             raft,
             commands: recovered.commands,
@@ -193,8 +193,8 @@ impl Replica {
     /// Drops the payloads of truncated entries. After a loss of leadership, waiting proposers get an unknown outcome.
     fn drop_truncated_commands(&mut self) {
         let last = self.raft.log().last_position().index.get();
-        self.commands.split_off(&(last + 1));
-        if !self.is_leader() {
+        drop_commands_after(&mut self.commands, last);
+        if !self.is_leader() && !self.waiting_proposers.is_empty() {
             let abandoned_proposals = std::mem::take(&mut self.waiting_proposers).into_values();
             for reply in abandoned_proposals.flat_map(|(_, replies)| replies) {
                 let _receiver_gone = reply.send(Answer::Unknown);
@@ -306,27 +306,28 @@ impl Replica {
         self.applied.saturating_sub(snapshot) >= ENTRIES_KEPT_MAX
     }
 
-    /// Takes the messages that are ready to be sent.
-    pub fn take_outbound(&mut self) -> Vec<Outbound> {
+    /// Passes the messages that are ready to `send`, each with its recipient.
+    pub fn send_outbound(&mut self, mut send: impl FnMut(NodeId, Rc<RaftMessage>)) {
         self.unsent = None;
-        let mut outbound = Vec::new();
+        let mut send = |peer: noraft::NodeId, message| {
+            if let Ok(to) = NodeId::try_from(peer.get()) {
+                send(to, message);
+            }
+        };
         if let Some(message) = self.raft.actions_mut().broadcast_message.take() {
-            let peers: Vec<_> = self.raft.peers().collect();
-            for peer in peers {
-                outbound.extend(self.message_for_peer(peer, message.clone()));
+            let message = self.with_payloads(message);
+            for peer in self.raft.peers() {
+                send(peer, Rc::clone(&message));
             }
         }
-        let direct = std::mem::take(&mut self.raft.actions_mut().send_messages);
-        for (peer, message) in direct {
-            outbound.extend(self.message_for_peer(peer, message));
+        while let Some((peer, message)) = self.raft.actions_mut().send_messages.pop_first() {
+            send(peer, self.with_payloads(message));
         }
         let lagging_peers = std::mem::take(&mut self.raft.actions_mut().install_snapshots);
         for peer in lagging_peers {
             let applied_index = LogIndex::new(self.applied);
             let applied_position = self.raft.log().get_position_and_config(applied_index);
-            if let (Some((position, config)), Ok(to)) =
-                (applied_position, NodeId::try_from(peer.get()))
-            {
+            if let Some((position, config)) = applied_position {
                 let message = RaftMessage::Snapshot {
                     group: self.group,
                     term: self.raft.current_term().get(),
@@ -334,14 +335,13 @@ impl Replica {
                     voters: voters(config),
                     machine: Rc::new(self.machine.clone()),
                 };
-                outbound.push((to, message));
+                send(peer, Rc::new(message));
             }
         }
-        outbound
     }
 
-    /// Wraps a Raft message for a peer, and attaches the payloads of its entries.
-    fn message_for_peer(&self, peer: noraft::NodeId, message: noraft::Message) -> Option<Outbound> {
+    /// Wraps a Raft message, and attaches the payloads of its entries.
+    fn with_payloads(&self, message: noraft::Message) -> Rc<RaftMessage> {
         let mut commands = Vec::new();
         if let noraft::Message::AppendEntriesCall { entries, .. } = &message {
             let first = entries.prev_position().index.get() + 1;
@@ -349,12 +349,11 @@ impl Replica {
             let range = self.commands.range(first..=last.max(first));
             commands.extend(range.map(|(index, command)| (*index, command.clone())));
         }
-        let message = RaftMessage::Protocol {
+        Rc::new(RaftMessage::Protocol {
             group: self.group,
             message,
             entries: commands,
-        };
-        Some((NodeId::try_from(peer.get()).ok()?, message))
+        })
     }
 
     /// Applies the committed entries, and returns the results of the splits among them.

@@ -1,6 +1,5 @@
 //! A storage node's main loop. Each round feeds input to Raft, syncs the disk, sends messages and applies commands.
 
-use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::rc::Rc;
 use std::task::Poll;
@@ -16,9 +15,10 @@ use crate::sometimes::Sometimes;
 impl Storage {
     /// Runs the loop. Never returns.
     pub async fn run(self: Rc<Self>) {
+        let mut groups = Vec::new();
         loop {
             self.wait_for_work().await;
-            let (groups, mut replies) = self.process_input();
+            let mut replies = self.process_input(&mut groups);
             if self.write_to_disk(&groups) && !self.host.world.plan.plants(PlantedBug::NoSync) {
                 self.disk.sync(&self.host.world.disk_rng).await;
             }
@@ -48,22 +48,23 @@ impl Storage {
         .await;
     }
 
-    /// Feeds the pending input to Raft. Returns the affected groups, and the response channels of the requests to create
-    /// a group, which are used at the end of the round.
-    fn process_input(&self) -> (BTreeSet<GroupId>, Vec<oneshot::Sender<Answer>>) {
+    /// Feeds the pending input to Raft. Sets `groups` to the affected groups, in order. Returns the response channels of
+    /// the requests to create a group, which are used at the end of the round.
+    fn process_input(&self, groups: &mut Vec<GroupId>) -> Vec<oneshot::Sender<Answer>> {
         let now_us = runtime::now_us();
         let mut replies = Vec::new();
         for (group, machine, reply) in self.new_groups.take() {
             self.add_group(group, machine);
             replies.push(reply);
         }
-        let mut groups = self.dirty_groups.take();
+        groups.clear();
+        groups.append(&mut self.dirty_groups.borrow_mut());
         let due_groups = self.alarms.borrow_mut().take_due(now_us);
         groups.extend(due_groups.iter().copied());
         let mut replicas = self.replicas.borrow_mut();
-        for message in self.inbox.take() {
+        for message in self.inbox.borrow_mut().drain(..) {
             if let Some(replica) = replicas.get_mut(&message.group()) {
-                groups.insert(replica.group);
+                groups.push(replica.group);
                 let abstains = replica.may_have_lost_data && is_vote_request(&message);
                 if !abstains && !is_disruptive_vote_request(replica, &message, now_us) {
                     replica.receive(&message, now_us);
@@ -73,14 +74,16 @@ impl Storage {
                 }
             }
         }
-        for (group, command, reply) in self.proposals.take() {
+        for (group, command, reply) in self.proposals.borrow_mut().drain(..) {
             if let Some(replica) = replicas.get_mut(&group) {
-                groups.insert(group);
+                groups.push(group);
                 replica.awake_until_us = now_us + AWAKE_US;
                 replica.propose(command, reply);
             }
         }
-        for group in &groups {
+        groups.sort_unstable();
+        groups.dedup();
+        for group in &*groups {
             let Some(replica) = replicas.get_mut(group) else {
                 continue;
             };
@@ -103,23 +106,23 @@ impl Storage {
                     };
             }
         }
-        (groups, replies)
+        replies
     }
 
     /// Writes the state that must be durable before messages are sent. Returns whether anything was written.
-    fn write_to_disk(&self, groups: &BTreeSet<GroupId>) -> bool {
+    fn write_to_disk(&self, groups: &[GroupId]) -> bool {
         let mut wrote = false;
         let mut replicas = self.replicas.borrow_mut();
         for group in groups {
             let Some(replica) = replicas.get_mut(group) else {
                 continue;
             };
-            let file = Replica::file_name(replica.group);
             if replica.needs_rewrite || replica.needs_compaction() {
-                self.disk.replace(&file, replica.checkpoint());
+                let records = replica.checkpoint();
+                self.disk.replace(&replica.file, records);
                 wrote = true;
             } else if let Some(records) = replica.take_unsaved_records() {
-                self.disk.append(&file, records);
+                self.disk.append(&replica.file, records);
                 wrote = true;
             }
         }
@@ -127,16 +130,14 @@ impl Storage {
     }
 
     /// Sends the groups' pending Raft messages.
-    fn send_messages(&self, groups: &BTreeSet<GroupId>) {
+    fn send_messages(&self, groups: &[GroupId]) {
         let mut replicas = self.replicas.borrow_mut();
         for group in groups {
             let Some(replica) = replicas.get_mut(group) else {
                 continue;
             };
             let is_leader = replica.is_leader();
-            for (to, message) in replica.take_outbound() {
-                self.host.send(to, Body::Raft(Rc::new(message)));
-            }
+            replica.send_outbound(|to, message| self.host.send(to, Body::Raft(message)));
             if is_leader {
                 self.host.world.record_leader(self.host.id, replica);
             }
@@ -145,7 +146,7 @@ impl Storage {
 
     /// Applies the committed entries, and starts the work that follows from them: splits, jobs, archiving and TTL
     /// expiry.
-    fn apply(self: &Rc<Self>, groups: &BTreeSet<GroupId>) {
+    fn apply(self: &Rc<Self>, groups: &[GroupId]) {
         let world = &self.host.world;
         let mut children = Vec::new();
         let mut may_have_jobs = false;
@@ -178,7 +179,7 @@ impl Storage {
     }
 
     /// Lets replicas that have recovered from data loss vote again, updates the timers, and puts idle groups to sleep.
-    fn finish_round(&self, groups: &BTreeSet<GroupId>) {
+    fn finish_round(&self, groups: &[GroupId]) {
         let now_us = runtime::now_us();
         let mut replicas = self.replicas.borrow_mut();
         for group in groups {
@@ -187,11 +188,11 @@ impl Storage {
             };
             if replica.has_caught_up_after_data_loss() {
                 replica.may_have_lost_data = false;
-                self.disk.mark_repaired(&Replica::file_name(*group));
+                self.disk.mark_repaired(&replica.file);
                 self.host.world.coverage.count(Sometimes::TrustedAgain);
             }
             if replica.is_busy() {
-                self.dirty_groups.borrow_mut().insert(*group);
+                self.dirty_groups.borrow_mut().push(*group);
             }
             if replica.is_idle() {
                 // A leader sends one more heartbeat, from which its followers learn the commit index.

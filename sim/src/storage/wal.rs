@@ -31,21 +31,34 @@ enum Record {
     Term(Term),
     /// The vote in the current term.
     Vote(Option<noraft::NodeId>),
-    /// Log entries and their payloads.
-    Append(LogEntries, BTreeMap<u64, EntryPayload>),
+    /// Log entries, and their payloads in the order of their indexes.
+    Append(LogEntries, Vec<(u64, EntryPayload)>),
     /// The state and the voters at a position.
     Snapshot(LogPosition, ClusterConfig, Rc<StateMachine>),
 }
 
+/// Removes the payloads whose index is above `last`. Usually there are none.
+pub fn drop_commands_after(commands: &mut BTreeMap<u64, EntryPayload>, last: u64) {
+    while let Some(entry) = commands.last_entry().filter(|it| *it.key() > last) {
+        entry.remove();
+    }
+}
+
 impl Records {
+    /// Most writes have one record, and the disk keeps each for long.
+    fn push(&mut self, record: Record) {
+        self.0.reserve_exact(1);
+        self.0.push(record);
+    }
+
     /// Adds a record of the current term.
     pub fn term(&mut self, term: Term) {
-        self.0.push(Record::Term(term));
+        self.push(Record::Term(term));
     }
 
     /// Adds a record of the vote in the current term.
     pub fn vote(&mut self, vote: Option<noraft::NodeId>) {
-        self.0.push(Record::Vote(vote));
+        self.push(Record::Vote(vote));
     }
 
     /// Adds a record of log entries. On replay, they replace everything after `entries.prev_position()`.
@@ -54,12 +67,12 @@ impl Records {
         let commands = commands.range(first..);
         let commands = commands.map(|(index, command)| (*index, command.clone()));
         let commands = commands.collect();
-        self.0.push(Record::Append(entries, commands));
+        self.push(Record::Append(entries, commands));
     }
 
     /// Adds a snapshot of the state at a log position, which supersedes all earlier entries.
     pub fn snapshot(&mut self, at: LogPosition, config: ClusterConfig, machine: StateMachine) {
-        self.0.push(Record::Snapshot(at, config, Rc::new(machine)));
+        self.push(Record::Snapshot(at, config, Rc::new(machine)));
     }
 }
 
@@ -92,7 +105,8 @@ impl Record {
                 out.push(b'A');
                 write_position(out, entries.prev_position());
                 for (position, entry) in entries.iter_with_positions() {
-                    let command = commands.get(&position.index.get());
+                    let found = commands.binary_search_by_key(&position.index.get(), |it| it.0);
+                    let command = found.ok().and_then(|it| commands.get(it)).map(|it| &it.1);
                     write_entry(out, &entry, command);
                 }
             }

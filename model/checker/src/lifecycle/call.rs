@@ -1,5 +1,7 @@
 //! One call of the control plane, and what is known of its effect.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 use serde_json::value::RawValue;
 
@@ -15,7 +17,7 @@ pub(super) struct ControlCall {
     pub(super) sent_us: i64,
     /// `i64::MAX` without a response.
     pub(super) returned_us: i64,
-    pub(super) input: Value,
+    pub(super) input: Arc<Value>,
     /// The existing table that the call names, as [`Home::table`] calls it.
     pub(super) source_table: Option<String>,
     pub(super) outcome: Outcome,
@@ -31,7 +33,7 @@ pub(super) struct ControlCall {
 
 #[derive(Debug, Default, PartialEq)]
 pub(super) enum Outcome {
-    Succeeded(Value),
+    Succeeded(Arc<Value>),
     Throttled,
     BackupNotFound,
     /// Rejected without effect, for another reason.

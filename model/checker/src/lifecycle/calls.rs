@@ -1,6 +1,7 @@
 //! Collects the calls of the control plane from the entries of a history.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use lookback_protocol::time::SECOND_US;
 use serde_json::value::RawValue;
@@ -8,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::{ControlCall, Outcome, parse, string_member, time_us};
 use crate::arn::Home;
-use crate::history::{Entry, Return};
+use crate::history::{Call, Entry, Return};
 use crate::trace::{is_indeterminate, without_namespace};
 
 /// The control-plane calls of a history (those about backups and tables), by id.
@@ -44,7 +45,7 @@ impl ControlCalls {
                     sent_us: call.at_us,
                     returned_us: i64::MAX,
                     source_table: home.source_table(&input).map(str::to_owned),
-                    input,
+                    input: input.into(),
                     ..ControlCall::default()
                 };
                 self.calls.insert(call.id, call);
@@ -53,9 +54,10 @@ impl ControlCalls {
                 operation: "CreateTable".to_owned(),
                 sent_us: table.at_us,
                 returned_us: table.at_us,
-                input: json!({"TableName": table.name, "KeySchema": parse(&table.key_schema)}),
+                input: json!({"TableName": table.name, "KeySchema": parse(&table.key_schema)})
+                    .into(),
                 source_table: Some(home.table(&table.name).to_owned()),
-                outcome: Outcome::Succeeded(Value::Null),
+                outcome: Outcome::Succeeded(Arc::default()),
                 is_declaration: true,
                 ..ControlCall::default()
             }),
@@ -90,6 +92,20 @@ impl ControlCalls {
             }
             _ => {}
         }
+    }
+
+    /// The request and the response of a call, as they were parsed when they were added. The response is null unless the call
+    /// has succeeded, and that of DescribeBackup has only `BackupDetails`. `None` if the rules do not need the call.
+    pub fn bodies(&self, call: &Call) -> Option<(Arc<Value>, Arc<Value>)> {
+        let known = self
+            .calls
+            .get(&call.id)
+            .filter(|it| it.operation == call.op)?;
+        let output = match &known.outcome {
+            Outcome::Succeeded(output) => Arc::clone(output),
+            _ => Arc::default(),
+        };
+        Some((Arc::clone(&known.input), output))
     }
 
     /// The declarations and the calls, in the order of their starts.
@@ -215,7 +231,8 @@ fn is_relevant(operation: &str) -> bool {
 /// Drops the descriptions of a backup's source, which would take most of the memory of a long history once parsed.
 fn relevant_output(body: &RawValue) -> Value {
     let mut output = parse(body);
-    match output.pointer_mut("/BackupDescription/BackupDetails") {
+    let description = output.get_mut("BackupDescription");
+    match description.and_then(|it| it.get_mut("BackupDetails")) {
         Some(details) => json!({ "BackupDetails": details.take() }),
         None => output,
     }
@@ -227,7 +244,7 @@ fn outcome(error: Option<&str>, returned: &Return) -> Outcome {
             returned
                 .output
                 .as_deref()
-                .map(relevant_output)
+                .map(|body| relevant_output(body).into())
                 .unwrap_or_default(),
         ),
         Some("ThrottlingException") => Outcome::Throttled,

@@ -23,7 +23,7 @@ impl Mismatch {
 }
 
 /// The member at a path such as `Outer/Inner`. A `null` is no member.
-pub(super) fn at<'v>(object: &'v Value, path: &str) -> Option<&'v Value> {
+pub fn at<'v>(object: &'v Value, path: &str) -> Option<&'v Value> {
     let mut names = path.split('/').filter(|it| !it.is_empty());
     names
         .try_fold(object, Value::get)

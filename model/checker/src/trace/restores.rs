@@ -12,6 +12,7 @@ use self::attempts::RestoreAttempts;
 use super::builder::{Builder, CompletedCall, Outcome};
 use crate::arn::{Arn, backup_id};
 use crate::register::UNBOUNDED_US;
+use crate::relations::at;
 
 /// The call that determines the expected content of a restore: CreateBackup, DeleteTable (for a SYSTEM backup) or
 /// RestoreTableToPointInTime.
@@ -164,13 +165,11 @@ impl Restores {
 impl Builder {
     /// Tracks a call about backups. For an accepted restore, returns the key schema of the new table if it is known.
     pub(super) fn track_backup_call(&mut self, completed: &CompletedCall<'_>) -> Option<ItemRules> {
-        let input: Value = completed.input()?;
+        let (input, output) = self.control_calls.bodies(completed.call)?;
         let arn = string_at(&input, "/BackupArn");
         let backup = arn.and_then(|arn| self.restores.backups.get_mut(backup_id(arn)));
-        let output = |body| completed.output::<Value>(body).unwrap_or_default();
         match (completed.call.op.as_str(), completed.outcome) {
-            ("CreateBackup", Outcome::Answered(body)) => {
-                let output = output(body);
+            ("CreateBackup", Outcome::Answered(_)) => {
                 let point_in_time_us = time_us_at(&output, "/BackupDetails/BackupCreationDateTime");
                 let origin = self.new_origin(
                     "on-demand-backup",
@@ -182,28 +181,28 @@ impl Builder {
                 self.restores
                     .add_backup(arn, origin, completed.at_us, UNBOUNDED_US);
             }
-            ("DeleteTable", Outcome::Answered(body)) => {
+            ("DeleteTable", Outcome::Answered(_)) => {
                 let origin = self.new_origin(
                     "system-backup",
                     completed,
                     string_at(&input, "/TableName")?,
                     None,
                 );
-                let id = string_at(&output(body), "/TableDescription/TableId").map(str::to_owned);
+                let id = string_at(&output, "/TableDescription/TableId").map(str::to_owned);
                 for backup in self.restores.backups.values_mut() {
                     backup.origin.is_source_deleted |=
                         backup.origin.source_name_id == origin.source_name_id;
                 }
                 self.restores.deleted_tables.push((origin, id));
             }
-            ("ListBackups", Outcome::Answered(body)) => {
-                for summary in output(body).get("BackupSummaries")?.as_array()? {
+            ("ListBackups", Outcome::Answered(_)) => {
+                for summary in output.get("BackupSummaries")?.as_array()? {
                     self.record_listed_system_backup(summary, completed.at_us);
                 }
             }
-            ("DescribeBackup", Outcome::Answered(body)) => {
-                let status = "/BackupDescription/BackupDetails/BackupStatus";
-                if string_at(&output(body), status) == Some("AVAILABLE") {
+            ("DescribeBackup", Outcome::Answered(_)) => {
+                let status = "/BackupDetails/BackupStatus";
+                if string_at(&output, status) == Some("AVAILABLE") {
                     backup?.described_us = completed.call.at_us;
                 }
             }
@@ -252,18 +251,16 @@ impl Builder {
                 });
                 return self.record_accepted_restore(&input, origin);
             }
-            ("RestoreTableToPointInTime", Outcome::Answered(body)) => {
+            ("RestoreTableToPointInTime", Outcome::Answered(_)) => {
                 // The history has no writes of a table in another region.
                 let source = self
                     .tables
                     .home
                     .source_table(&input)
                     .filter(|it| Arn::parse(it).is_none());
-                let point_in_time_us = time_us_at(
-                    &output(body),
-                    "/TableDescription/RestoreSummary/RestoreDateTime",
-                )
-                .or(time_us_at(&input, "/RestoreDateTime"));
+                let point_in_time_us =
+                    time_us_at(&output, "/TableDescription/RestoreSummary/RestoreDateTime")
+                        .or(time_us_at(&input, "/RestoreDateTime"));
                 let origin = source.map(|table| {
                     self.new_origin("point-in-time-restore", completed, table, point_in_time_us)
                 });
@@ -345,12 +342,12 @@ pub(super) fn summarise_call(completed: &CompletedCall<'_>) -> CallSummary {
 
 /// The string at a JSON pointer.
 pub(super) fn string_at<'v>(body: &'v Value, pointer: &str) -> Option<&'v str> {
-    body.pointer(pointer)?.as_str()
+    at(body, pointer)?.as_str()
 }
 
 /// The timestamp at a JSON pointer, converted from seconds to microseconds.
 fn time_us_at(body: &Value, pointer: &str) -> Option<i64> {
-    let seconds = body.pointer(pointer)?.as_f64()?;
+    let seconds = at(body, pointer)?.as_f64()?;
     // Larger timestamps are outside the range that a history allows, and arithmetic on them could overflow.
     (seconds.abs() < 1e12).then(|| (seconds * 1e6).round() as i64)
 }

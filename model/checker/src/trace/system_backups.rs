@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::builder::{Builder, CompletedCall, Outcome};
 use super::restores::{CallSummary, string_at, summarise_call};
 use crate::register::UNBOUNDED_US;
+use crate::relations::at;
 
 /// How long after a table's deletion its SYSTEM backup may stay unlisted. DynamoDB takes 5 to 10 s (SYSTEM-BACKUP-001).
 const LISTING_DELAY_US_MAX: i64 = MINUTE_US;
@@ -103,15 +104,12 @@ impl Builder {
     /// Records a call that bears on SYSTEM backups. Returns `None` if there is nothing to record.
     pub(super) fn track_system_backups(&mut self, completed: &CompletedCall<'_>) -> Option<()> {
         let mut call = summarise_call(completed);
-        let output: Value = match completed.outcome {
-            Outcome::Answered(body) => completed.output(body)?,
+        match completed.outcome {
+            Outcome::Answered(_) => {}
             Outcome::Rejected(..) => return None,
-            Outcome::Uncertain => {
-                call.interval_us.1 = UNBOUNDED_US;
-                Value::Null
-            }
-        };
-        let input: Value = completed.input()?;
+            Outcome::Uncertain => call.interval_us.1 = UNBOUNDED_US,
+        }
+        let (input, output) = self.control_calls.bodies(completed.call)?;
         let table = string_at(&input, "/TableName");
         let is_enabled = string_at(&output, PITR_STATUS_POINTER).map(|status| status == "ENABLED");
         let kind = match completed.call.op.as_str() {
@@ -138,10 +136,8 @@ impl Builder {
         };
         let name_id = self.tables.intern_name(table?);
         let generation = self.tables.creation_count(name_id);
-        let period = input
-            .pointer(REQUESTED_PERIOD_POINTER)
-            .and_then(Value::as_i64);
-        let period_days = period.or_else(|| output.pointer(SHOWN_PERIOD_POINTER)?.as_i64());
+        let period = at(&input, REQUESTED_PERIOD_POINTER).and_then(Value::as_i64);
+        let period_days = period.or_else(|| at(&output, SHOWN_PERIOD_POINTER)?.as_i64());
         self.system_backups
             .events
             .entry(name_id)

@@ -82,15 +82,19 @@ impl<'a> KeyAttributes<'a> {
     /// The key of an item in an index: `None` when the item lacks one of the attributes, or its value is of another
     /// type, empty or too long. Such an item has no entry in the index.
     pub fn index_key_of_item(self, item: &Item) -> Option<Key> {
-        let has_key_type = |attribute: &KeyAttribute| {
-            item.get(&attribute.name)
-                .is_some_and(|value| attribute.kind.accepts(value))
-        };
-        if self.iter().all(has_key_type) {
-            self.encode(item).ok()
-        } else {
-            None
+        let mut key = Vec::with_capacity(USUAL_KEY_BYTES);
+        self.append_index_key(item, &mut key)
+            .then(|| Key::from_encoded(key))
+    }
+
+    /// Appends the bytes of [`Self::index_key_of_item`], and returns whether the item has such a key.
+    pub fn append_index_key(self, item: &Item, out: &mut Vec<u8>) -> bool {
+        let start = out.len();
+        let has_key = self.append(item, out).is_ok();
+        if !has_key {
+            out.truncate(start);
         }
+        has_key
     }
 
     /// Rejects an empty value of one of the attributes.
@@ -114,46 +118,80 @@ impl<'a> KeyAttributes<'a> {
             .collect()
     }
 
-    /// Encodes attributes whose presence and types were checked. All but the last range attribute delimit themselves.
+    /// Encodes attributes whose presence and types were checked.
     pub(super) fn encode(self, item: &Item) -> Result<Key, ServiceError> {
-        let schema_mismatch = || {
-            ServiceError::validation("The provided key element does not match the schema")
-                .citing("ITEM-005")
-        };
-        let values = self
-            .iter()
-            .filter_map(|attribute| item.get(&attribute.name));
-        // Four spare bytes per value usually cover the overhead of the encoding.
-        let bytes = values.map(|value| value.size_bytes() + 4).sum();
-        let mut key = Vec::with_capacity(bytes);
-        for attribute in self.hash {
-            let hash = item.get(&attribute.name).ok_or_else(schema_mismatch)?;
-            check_not_empty(&attribute.name, hash)?;
-            if hash.size_bytes() > HASH_KEY_BYTES_MAX {
-                return Err(ServiceError::invalid_parameter(
-                    "Size of hashkey has exceeded the maximum size limit of2048 bytes",
-                )
-                .citing("ITEM-002"));
+        let mut key = Vec::with_capacity(USUAL_KEY_BYTES);
+        self.append(item, &mut key).map_err(Flaw::into_error)?;
+        Ok(Key::from_encoded(key))
+    }
+
+    /// Appends the encoded attributes. All but the last range attribute delimit themselves.
+    fn append<'i>(self, item: &'i Item, out: &mut Vec<u8>) -> Result<(), Flaw<'i>> {
+        let value_of = |attribute: &KeyAttribute, bytes_max: usize, too_long: Flaw<'i>| {
+            // Most names differ in their length, so this compares fewer bytes than a binary search of a small item.
+            let found = item.iter().find(|(name, _)| **name == attribute.name);
+            match found.filter(|(_, value)| attribute.kind.accepts(value)) {
+                None => Err(Flaw::Mismatch),
+                Some((name, value)) => match empty_key_value(value) {
+                    Some(kind) => Err(Flaw::Empty { name, kind }),
+                    None if value.size_bytes() > bytes_max => Err(too_long),
+                    None => Ok(value),
+                },
             }
-            encode_hash(hash, &mut key).ok_or_else(schema_mismatch)?;
+        };
+        for attribute in self.hash {
+            let hash = value_of(attribute, HASH_KEY_BYTES_MAX, Flaw::LongHash)?;
+            encode_hash(hash, out).ok_or(Flaw::Mismatch)?;
         }
         for (index, attribute) in self.range.iter().enumerate() {
-            let range = item.get(&attribute.name).ok_or_else(schema_mismatch)?;
-            check_not_empty(&attribute.name, range)?;
-            if range.size_bytes() > RANGE_KEY_BYTES_MAX {
-                return Err(ServiceError::invalid_parameter(
-                    "Aggregated size of all range keys has exceeded the size limit of 1024 bytes",
-                )
-                .citing("ITEM-002"));
-            }
+            let range = value_of(attribute, RANGE_KEY_BYTES_MAX, Flaw::LongRange)?;
             let encode = if index + 1 == self.range.len() {
                 encode_range
             } else {
                 encode_hash
             };
-            encode(range, &mut key).ok_or_else(schema_mismatch)?;
+            encode(range, out).ok_or(Flaw::Mismatch)?;
         }
-        Ok(Key::from_encoded(key))
+        Ok(())
+    }
+}
+
+/// Most encoded keys fit into a buffer of this size.
+const USUAL_KEY_BYTES: usize = 128;
+
+/// Why an item has no key. Many items have none in an index, so the message is written only for a rejection.
+enum Flaw<'i> {
+    /// An attribute is missing, or has another type.
+    Mismatch,
+    Empty {
+        name: &'i str,
+        kind: &'static str,
+    },
+    LongHash,
+    LongRange,
+}
+
+impl Flaw<'_> {
+    fn into_error(self) -> ServiceError {
+        match self {
+            Self::Mismatch => {
+                ServiceError::validation("The provided key element does not match the schema")
+                    .citing("ITEM-005")
+            }
+            Self::Empty { name, kind } => ServiceError::validation(format!(
+                "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain \
+                 an empty {kind} value. Key: {name}"
+            ))
+            .citing("ITEM-002"),
+            Self::LongHash => ServiceError::invalid_parameter(
+                "Size of hashkey has exceeded the maximum size limit of2048 bytes",
+            )
+            .citing("ITEM-002"),
+            Self::LongRange => ServiceError::invalid_parameter(
+                "Aggregated size of all range keys has exceeded the size limit of 1024 bytes",
+            )
+            .citing("ITEM-002"),
+        }
     }
 }
 
@@ -168,10 +206,7 @@ pub fn empty_index_key(kind: &str, index: &str, attribute: &str) -> ServiceError
 
 fn check_not_empty(name: &str, value: &AttributeValue) -> Result<(), ServiceError> {
     match empty_key_value(value) {
-        Some(kind) => Err(ServiceError::validation(format!(
-            "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain \
-             an empty {kind} value. Key: {name}"
-        )).citing("ITEM-002")),
+        Some(kind) => Err(Flaw::Empty { name, kind }.into_error()),
         None => Ok(()),
     }
 }

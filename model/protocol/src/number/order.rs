@@ -22,13 +22,10 @@ impl Number {
         // Magnitudes span -130..=125, so the difference fits in a byte.
         let magnitude = u8::try_from(self.magnitude() - MAGNITUDE_MIN).unwrap_or_default();
         out.push(magnitude ^ mask);
-        let mut rest = self.left_aligned_coefficient();
-        let mut unit = 10u128.pow(SIGNIFICANT_DIGITS_MAX - 2);
-        while rest > 0 && unit > 0 {
-            let pair = u8::try_from(rest / unit).unwrap_or_default();
-            out.push((pair + 1) ^ mask);
-            rest %= unit;
-            unit /= 100;
+        let mut buffer = [0; SIGNIFICANT_DIGITS_MAX as usize];
+        for digits in self.digits(&mut buffer).as_bytes().chunks(2) {
+            let digit = |index: usize| digits.get(index).map_or(0, |it| it - b'0');
+            out.push((10 * digit(0) + digit(1) + 1) ^ mask);
         }
         out.push(mask);
     }

@@ -29,8 +29,10 @@ impl Digits {
         if self.too_many || self.significant > i64::from(SIGNIFICANT_DIGITS_MAX) {
             self.too_many = true;
         } else {
-            self.coefficient =
-                self.coefficient * 10u128.pow(self.pending_zeros + 1) + u128::from(digit);
+            for _ in 0..self.pending_zeros {
+                self.coefficient *= 10;
+            }
+            self.coefficient = self.coefficient * 10 + u128::from(digit);
         }
         self.pending_zeros = 0;
     }

@@ -1,6 +1,7 @@
 //! The operations, their requests and their responses.
 
 use serde::{Deserialize, Serialize};
+use serde_json::value::{RawValue, to_raw_value};
 
 use super::types::*;
 use crate::error::{ErrorCode, ServiceError};
@@ -113,6 +114,11 @@ macro_rules! operations {
             pub fn to_json(&self, out: &mut Vec<u8>) {
                 match self { $(Self::$name(input) => write_json(input, out),)* }
             }
+
+            /// The same body as a part of other JSON, without parsing it again.
+            pub fn to_raw_json(&self) -> Box<RawValue> {
+                match self { $(Self::$name(input) => raw_json(input),)* }
+            }
         }
 
         #[derive(Clone, Debug, PartialEq)]
@@ -146,6 +152,14 @@ macro_rules! operations {
                     $(Self::$name(output) => $input::write_output(output, out),)*
                 }
             }
+
+            /// The same body as a part of other JSON, without parsing it again. An empty one becomes `null`.
+            pub fn to_raw_json(&self) -> Box<RawValue> {
+                match self {
+                    $(Self::$name(_) if size_of::<$output>() == 0 => Box::default(),
+                    Self::$name(output) => raw_json(output),)*
+                }
+            }
         }
     };
 }
@@ -176,4 +190,9 @@ fn write_json(value: &impl Serialize, out: &mut Vec<u8>) {
     // Serialising strings, numbers and items to memory cannot fail.
     let written = serde_json::to_writer(out, value);
     debug_assert!(written.is_ok(), "{written:?}");
+}
+
+fn raw_json(value: &impl Serialize) -> Box<RawValue> {
+    // As in `write_json`, this cannot fail.
+    to_raw_value(value).unwrap_or_default()
 }

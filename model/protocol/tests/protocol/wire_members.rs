@@ -78,3 +78,17 @@ fn a_fraction_in_an_integer_member_is_truncated() {
     };
     assert_eq!(request.limit, Some(10));
 }
+
+#[test]
+fn raw_json_has_the_bytes_of_the_body_and_null_for_none() {
+    let request = Request::parse(Operation::DescribeLimits, b"{}").unwrap();
+    assert_eq!(request.to_raw_json().get(), "{}");
+    for (operation, body, raw) in [
+        (Operation::TagResource, "", "null"),
+        (Operation::PutItem, "{}", "{}"),
+        (Operation::Scan, r#"{"Count":1}"#, r#"{"Count":1}"#),
+    ] {
+        let response = Response::parse(operation, body.as_bytes()).unwrap();
+        assert_eq!(response.to_raw_json().get(), raw);
+    }
+}

@@ -32,19 +32,19 @@ impl Scalar {
     /// The attribute `name` of an item, if it has a key type.
     pub fn of(item: &Item, name: &str) -> Option<Self> {
         match item.get(name)?.clone() {
-            AttributeValue::S(text) => Some(Self::S(text)),
+            AttributeValue::S(text) => Some(Self::S(text.to_string())),
             AttributeValue::N(number) => Some(Self::N(number)),
-            AttributeValue::B(bytes) => Some(Self::B(bytes)),
+            AttributeValue::B(bytes) => Some(Self::B(bytes.to_vec())),
             _ => None,
         }
     }
 
     /// Converts the key value to an attribute value.
     pub fn value(&self) -> AttributeValue {
-        match self.clone() {
-            Self::S(text) => AttributeValue::S(text),
-            Self::N(number) => AttributeValue::N(number),
-            Self::B(bytes) => AttributeValue::B(bytes),
+        match self {
+            Self::S(text) => AttributeValue::S(text.as_str().into()),
+            Self::N(number) => AttributeValue::N(*number),
+            Self::B(bytes) => AttributeValue::B(bytes.as_slice().into()),
         }
     }
 }
@@ -298,7 +298,7 @@ impl Schema {
     }
 
     /// The type (`S`, `N` or `B`) of a table or index key attribute.
-    pub(super) fn type_of(&self, name: &str) -> &'static str {
+    pub fn type_of(&self, name: &str) -> &'static str {
         if name == self.hash {
             self.hash_type
         } else {

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use noraft::{ClusterConfig, Log, LogEntries, LogEntry, LogIndex, LogPosition, Term};
 
-use super::{Record, Records};
+use super::{Record, Records, drop_commands_after};
 use crate::disk::Piece;
 use crate::machine::{Entry, EntryPayload, StateMachine};
 use crate::message::NodeId;
@@ -72,11 +72,8 @@ impl Recovery {
             }
             Record::Append(entries, commands) => {
                 let recovered = self.recovered.as_mut()?;
-                let first = entries.prev_position().index.get() + 1;
-                recovered.commands.split_off(&first);
-                let commands = commands.iter();
-                let commands = commands.map(|(index, command)| (*index, command.clone()));
-                recovered.commands.extend(commands);
+                drop_commands_after(&mut recovered.commands, entries.prev_position().index.get());
+                recovered.commands.extend(commands.iter().cloned());
                 return recovered.log.append_suffix(entries).then_some(());
             }
             Record::Snapshot(at, config, machine) => {
@@ -116,7 +113,7 @@ impl Record {
             b'A' => {
                 let prev_position = take_position(payload)?;
                 let mut index = prev_position.index.get();
-                let (mut entries, mut commands) = (LogEntries::new(prev_position), BTreeMap::new());
+                let (mut entries, mut commands) = (LogEntries::new(prev_position), Vec::new());
                 while let Some(kind) = payload.split_off_first() {
                     index += 1;
                     entries.push(match kind {
@@ -125,7 +122,7 @@ impl Record {
                         _ => {
                             // An empty or undecodable payload is a no-op.
                             let entry = Entry::from_bytes(take_bytes(payload)?);
-                            commands.insert(index, entry.map(Rc::new));
+                            commands.push((index, entry.map(Rc::new)));
                             LogEntry::Command
                         }
                     });

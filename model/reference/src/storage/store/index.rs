@@ -115,13 +115,30 @@ impl IndexStore {
         if self.backfill.is_some() {
             return true;
         }
-        let mut expected = Self::new(String::new(), self.schema.clone(), self.projected.clone());
+        // The simulation asks after each of its steps, so all index keys share one buffer.
+        let (mut totals, mut bytes, mut expected) = (ItemTotals::default(), Vec::new(), Vec::new());
         for (key, item) in items {
-            expected.replace(key, None, Some(item));
+            let start = bytes.len();
+            if self
+                .schema
+                .as_attributes()
+                .append_index_key(item, &mut bytes)
+            {
+                totals.add(self.projected_bytes(item));
+                expected.push((start..bytes.len(), key, item));
+            }
         }
-        self.live_totals == expected.live_totals
+        let expected = expected.into_iter();
+        let mut expected =
+            Vec::from_iter(expected.map(|(at, key, item)| (bytes.get(at), key, item)));
+        // The items came in the order of their keys, which a stable sort keeps.
+        expected.sort_by_key(|it| it.0);
+        let entries = self.entries.iter();
+        let entries =
+            entries.map(|((index_key, key), item)| (Some(index_key.as_bytes()), key, item));
+        self.live_totals == totals
             && (self.hash_order.iter()).all(|it| it.is_consistent_with(self.entries.iter()))
-            && (!self.pending.is_empty() || self.entries == expected.entries)
+            && (!self.pending.is_empty() || entries.eq(expected))
     }
 
     /// Frees one entry; `true` when nothing is left.
