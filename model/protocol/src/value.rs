@@ -1,11 +1,13 @@
 //! Attribute values and items (ITEM-001).
 
-use std::collections::BTreeSet;
+mod set;
+
 use std::sync::Arc;
 
 use litemap::LiteMap;
 
 use crate::number::Number;
+pub use set::Set;
 
 /// Named attributes, sorted by name: an item, or the inside of a map value.
 ///
@@ -16,22 +18,23 @@ pub type Attributes = LiteMap<String, AttributeValue>;
 /// An item of a table or of an index.
 pub type Item = Attributes;
 
-/// One value of one of DynamoDB's ten types (ITEM-001).
+/// One value of one of DynamoDB's ten types (ITEM-001). A clone shares the content, so the versions of an item share each value
+/// that an update does not change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AttributeValue {
     /// A string, UTF-8.
-    S(String),
+    S(Arc<str>),
     /// A number of up to 38 digits (ITEM-007).
     N(Number),
     /// Bytes.
-    B(Vec<u8>),
+    B(Arc<[u8]>),
     /// A set of strings: never empty (ITEM-008).
-    Ss(BTreeSet<String>),
+    Ss(Set<String>),
     /// A set of numbers: never empty.
-    Ns(BTreeSet<Number>),
+    Ns(Set<Number>),
     /// A set of binaries: never empty.
-    Bs(BTreeSet<Vec<u8>>),
-    /// A map. The versions of an item share each map and list that an update does not change.
+    Bs(Set<Vec<u8>>),
+    /// A map.
     M(Arc<Attributes>),
     /// A list.
     L(Arc<Vec<AttributeValue>>),

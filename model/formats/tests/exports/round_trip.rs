@@ -32,14 +32,14 @@ fn name() -> impl Strategy<Value = String> {
 
 fn value() -> impl Strategy<Value = AttributeValue> {
     let leaf = prop_oneof![
-        any::<String>().prop_map(AttributeValue::S),
+        any::<String>().prop_map(|it| AttributeValue::S(it.into())),
         number().prop_map(AttributeValue::N),
-        vec(any::<u8>(), 0..20).prop_map(AttributeValue::B),
+        vec(any::<u8>(), 0..20).prop_map(|it| AttributeValue::B(it.into())),
         any::<bool>().prop_map(AttributeValue::Bool),
         Just(AttributeValue::Null),
-        btree_set(any::<String>(), 1..4).prop_map(AttributeValue::Ss),
-        btree_set(number(), 1..4).prop_map(AttributeValue::Ns),
-        btree_set(vec(any::<u8>(), 0..8), 1..4).prop_map(AttributeValue::Bs),
+        btree_set(any::<String>(), 1..4).prop_map(|it| AttributeValue::Ss(it.into())),
+        btree_set(number(), 1..4).prop_map(|it| AttributeValue::Ns(it.into())),
+        btree_set(vec(any::<u8>(), 0..8), 1..4).prop_map(|it| AttributeValue::Bs(it.into())),
     ];
     leaf.prop_recursive(4, 24, 4, |inner| {
         prop_oneof![

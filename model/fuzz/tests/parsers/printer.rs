@@ -63,7 +63,7 @@ impl Printer {
             Condition::Exists(path) => self.function("attribute_exists", path),
             Condition::NotExists(path) => self.function("attribute_not_exists", path),
             Condition::Type(operand, kind) => {
-                let kind = AttributeValue::S((*kind).to_owned());
+                let kind = AttributeValue::S((*kind).into());
                 self.call(
                     "attribute_type",
                     [operand, &Operand::Value(&kind)].into_iter(),

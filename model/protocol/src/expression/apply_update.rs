@@ -155,9 +155,9 @@ fn add(current: &AttributeValue, addend: &AttributeValue) -> Result<AttributeVal
     use AttributeValue::{Bs, N, Ns, Ss};
     Ok(match (current, addend) {
         (N(current), N(addend)) => N(current.checked_add(addend)?),
-        (Ss(current), Ss(more)) => Ss(current | more),
-        (Ns(current), Ns(more)) => Ns(current | more),
-        (Bs(current), Bs(more)) => Bs(current | more),
+        (Ss(current), Ss(more)) => Ss(current.union(more).cloned().collect()),
+        (Ns(current), Ns(more)) => Ns(current.union(more).cloned().collect()),
+        (Bs(current), Bs(more)) => Bs(current.union(more).cloned().collect()),
         _ => return Err(OperandError::Type),
     })
 }
@@ -169,9 +169,15 @@ fn remove_members(
 ) -> Result<Write, OperandError> {
     use AttributeValue::{Bs, Ns, Ss};
     let remaining = match (current, members) {
-        (Ss(all), Ss(gone)) => (!all.is_subset(gone)).then(|| Ss(all - gone)),
-        (Ns(all), Ns(gone)) => (!all.is_subset(gone)).then(|| Ns(all - gone)),
-        (Bs(all), Bs(gone)) => (!all.is_subset(gone)).then(|| Bs(all - gone)),
+        (Ss(all), Ss(gone)) => {
+            (!all.is_subset(gone)).then(|| Ss(all.difference(gone).cloned().collect()))
+        }
+        (Ns(all), Ns(gone)) => {
+            (!all.is_subset(gone)).then(|| Ns(all.difference(gone).cloned().collect()))
+        }
+        (Bs(all), Bs(gone)) => {
+            (!all.is_subset(gone)).then(|| Bs(all.difference(gone).cloned().collect()))
+        }
         _ => return Err(OperandError::Type),
     };
     Ok(remaining.map_or(Write::Remove, Write::Put))

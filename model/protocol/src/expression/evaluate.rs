@@ -116,7 +116,7 @@ fn order(left: &AttributeValue, right: &AttributeValue) -> Option<Ordering> {
 
 fn begins_with(value: &AttributeValue, prefix: &AttributeValue) -> bool {
     match (value, prefix) {
-        (AttributeValue::S(value), AttributeValue::S(prefix)) => value.starts_with(prefix.as_str()),
+        (AttributeValue::S(value), AttributeValue::S(prefix)) => value.starts_with(&**prefix),
         (AttributeValue::B(value), AttributeValue::B(prefix)) => value.starts_with(prefix),
         _ => false,
     }
@@ -124,16 +124,13 @@ fn begins_with(value: &AttributeValue, prefix: &AttributeValue) -> bool {
 
 fn contains(value: &AttributeValue, element: &AttributeValue) -> bool {
     match (value, element) {
-        (AttributeValue::S(value), AttributeValue::S(part)) => value.contains(part.as_str()),
+        (AttributeValue::S(value), AttributeValue::S(part)) => value.contains(&**part),
         (AttributeValue::B(value), AttributeValue::B(part)) => {
-            part.is_empty()
-                || value
-                    .windows(part.len())
-                    .any(|window| window == part.as_slice())
+            part.is_empty() || value.windows(part.len()).any(|window| window == &**part)
         }
-        (AttributeValue::Ss(set), AttributeValue::S(element)) => set.contains(element),
+        (AttributeValue::Ss(set), AttributeValue::S(element)) => set.contains(&**element),
         (AttributeValue::Ns(set), AttributeValue::N(element)) => set.contains(element),
-        (AttributeValue::Bs(set), AttributeValue::B(element)) => set.contains(element),
+        (AttributeValue::Bs(set), AttributeValue::B(element)) => set.contains(&**element),
         (AttributeValue::L(list), element) => list.contains(element),
         _ => false,
     }

@@ -138,7 +138,7 @@ fn attribute_type<'a>(
 ) -> Call<'a> {
     match kind {
         Operand::Value(AttributeValue::S(descriptor)) => {
-            if !AttributeValue::DESCRIPTORS.contains(&descriptor.as_str()) {
+            if !AttributeValue::DESCRIPTORS.contains(&&**descriptor) {
                 parser.record_error(
                     ErrorClass::Operands,
                     format_args!(
@@ -243,7 +243,7 @@ fn literal_type(operand: &Operand<'_>) -> Option<&'static str> {
 fn format_bound(value: &AttributeValue) -> String {
     use base64::Engine as _;
     let text = match value {
-        AttributeValue::S(text) => text.clone(),
+        AttributeValue::S(text) => text.to_string(),
         AttributeValue::N(number) => number.to_string(),
         AttributeValue::B(bytes) => base64::engine::general_purpose::STANDARD.encode(bytes),
         AttributeValue::Bool(truth) => truth.to_string(),

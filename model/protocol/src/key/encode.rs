@@ -11,7 +11,7 @@ const ESCAPED_ZERO: [u8; 2] = [0, 0xFF];
 pub(super) fn encode_hash(value: &AttributeValue, out: &mut Vec<u8>) -> Option<()> {
     let bytes = match value {
         AttributeValue::S(text) => text.as_bytes(),
-        AttributeValue::B(bytes) => bytes.as_slice(),
+        AttributeValue::B(bytes) => bytes,
         AttributeValue::N(number) => {
             number.encode_ordered(out);
             return Some(());

@@ -14,7 +14,7 @@ impl Serialize for AttributeValue {
             Self::S(text) => map.serialize_entry(descriptor, text)?,
             Self::N(number) => map.serialize_entry(descriptor, &NumberText(number))?,
             Self::B(bytes) => map.serialize_entry(descriptor, &Base64Bytes(bytes))?,
-            Self::Ss(set) => map.serialize_entry(descriptor, set)?,
+            Self::Ss(set) => map.serialize_entry(descriptor, &**set)?,
             Self::Ns(set) => {
                 map.serialize_entry(descriptor, &IterArray(|| set.iter().map(NumberText)))?
             }

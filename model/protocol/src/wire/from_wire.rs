@@ -74,12 +74,12 @@ fn convert_value(wire: WireValue, level: usize) -> Result<AttributeValue, Servic
         return Err(ServiceError::validation(NESTED_TOO_DEEP).citing("ITEM-009"));
     }
     Ok(match wire {
-        WireValue::S(text) => AttributeValue::S(text),
+        WireValue::S(text) => AttributeValue::S(text.into()),
         WireValue::N(text) => AttributeValue::N(Number::parse(&text)?),
-        WireValue::B(bytes) => AttributeValue::B(bytes),
-        WireValue::Ss(list) => AttributeValue::Ss(string_set(list)?),
-        WireValue::Ns(list) => AttributeValue::Ns(number_set(&list)?),
-        WireValue::Bs(list) => AttributeValue::Bs(binary_set(list)?),
+        WireValue::B(bytes) => AttributeValue::B(bytes.into()),
+        WireValue::Ss(list) => AttributeValue::Ss(string_set(list)?.into()),
+        WireValue::Ns(list) => AttributeValue::Ns(number_set(&list)?.into()),
+        WireValue::Bs(list) => AttributeValue::Bs(binary_set(list)?.into()),
         WireValue::M(values) => AttributeValue::map(convert_attributes(values, level + 1)?),
         WireValue::L(values) => {
             let values = values

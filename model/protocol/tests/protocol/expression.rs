@@ -26,7 +26,7 @@ pub fn n(text: &str) -> AttributeValue {
 
 /// A binary value.
 pub fn b(bytes: &[u8]) -> AttributeValue {
-    AttributeValue::B(bytes.to_vec())
+    AttributeValue::B(bytes.to_vec().into())
 }
 
 /// A string set.

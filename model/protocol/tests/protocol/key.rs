@@ -176,7 +176,7 @@ fn a_reversed_range_is_empty_and_does_not_panic() {
 fn value(kind: KeyType) -> BoxedStrategy<AttributeValue> {
     match kind {
         KeyType::S => "[\u{0}\u{1}ab\u{ff}]{1,4}"
-            .prop_map(AttributeValue::S)
+            .prop_map(|it| AttributeValue::S(it.into()))
             .boxed(),
         KeyType::N => (-50i64..50, -2i32..3)
             .prop_map(|(digits, power)| {
@@ -186,7 +186,7 @@ fn value(kind: KeyType) -> BoxedStrategy<AttributeValue> {
         KeyType::B => {
             let byte = prop_oneof![Just(0u8), Just(1), Just(0x7F), Just(0xFE), Just(0xFF)];
             proptest::collection::vec(byte, 1..4)
-                .prop_map(AttributeValue::B)
+                .prop_map(|it| AttributeValue::B(it.into()))
                 .boxed()
         }
     }
@@ -221,7 +221,7 @@ fn encode(schema: &KeySchema, hash: &AttributeValue, range: &AttributeValue) -> 
 
 fn begins_with(value: &AttributeValue, prefix: &AttributeValue) -> bool {
     match (value, prefix) {
-        (AttributeValue::S(value), AttributeValue::S(prefix)) => value.starts_with(prefix.as_str()),
+        (AttributeValue::S(value), AttributeValue::S(prefix)) => value.starts_with(&**prefix),
         (AttributeValue::B(value), AttributeValue::B(prefix)) => value.starts_with(prefix),
         _ => false,
     }

@@ -18,7 +18,7 @@ use lookback_protocol::value::{AttributeValue, Item};
 
 /// A string value (DynamoDB's type `S`).
 fn s(text: &str) -> AttributeValue {
-    AttributeValue::S(text.to_owned())
+    AttributeValue::S(text.into())
 }
 
 /// A number value (DynamoDB's type `N`).

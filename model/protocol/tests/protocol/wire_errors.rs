@@ -9,7 +9,7 @@ fn body(error: &ServiceError) -> String {
 }
 
 fn item() -> Item {
-    Item::from_iter([("pk".to_owned(), AttributeValue::S("a".to_owned()))])
+    Item::from_iter([("pk".to_owned(), AttributeValue::S("a".into()))])
 }
 
 #[test]

@@ -47,7 +47,7 @@ fn numbers_are_normalised_and_sets_sorted() {
 #[test]
 fn a_type_descriptor_that_is_null_or_unknown_counts_as_absent() {
     let value = validated(json!({ "S": "a", "N": null, "Unknown": [1] })).unwrap();
-    assert_eq!(value, AttributeValue::S("a".to_owned()));
+    assert_eq!(value, AttributeValue::S("a".into()));
 }
 
 #[test]

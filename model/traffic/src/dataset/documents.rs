@@ -103,7 +103,7 @@ fn minimal_values() -> Vec<AttributeValue> {
         Bool(true),
         number(0),
         text(""),
-        B(Vec::new()),
+        B([].into()),
         AttributeValue::list(Vec::new()),
         AttributeValue::map(Item::new()),
         Ss([String::new()].into()),
@@ -125,9 +125,11 @@ fn deeply_nested_values() -> impl Iterator<Item = AttributeValue> {
         (12, 2),
     ];
     shapes.into_iter().map(|(levels, map_every)| {
-        (1..levels).fold(B(vec![0xff, 0]), |inner, level| match level % map_every {
-            0 => AttributeValue::map(attributes([("down", inner), ("level", number(level))])),
-            _ => AttributeValue::list(vec![inner, number((1 << 30) + level)]),
+        (1..levels).fold(B([0xff, 0].into()), |inner, level| {
+            match level % map_every {
+                0 => AttributeValue::map(attributes([("down", inner), ("level", number(level))])),
+                _ => AttributeValue::list(vec![inner, number((1 << 30) + level)]),
+            }
         })
     })
 }
@@ -167,12 +169,12 @@ fn lookalikes() -> Vec<AttributeValue> {
         ])),
         AttributeValue::list(vec![text("b"), text("a")]),
         AttributeValue::list(vec![text("a"), text("a")]),
-        AttributeValue::list(vec![B(vec![2]), B(vec![1])]),
+        AttributeValue::list(vec![B([2].into()), B([1].into())]),
         AttributeValue::list(vec![
             number(1),
-            S("1".to_owned()),
+            S("1".into()),
             Bool(true),
-            B(b"1".to_vec()),
+            B(b"1".to_vec().into()),
         ]),
         AttributeValue::list(vec![
             AttributeValue::list(vec![number(1), number(2)]),

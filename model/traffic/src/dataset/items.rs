@@ -109,7 +109,7 @@ pub(super) fn number(value: usize) -> AttributeValue {
 }
 
 pub(super) fn text(value: &str) -> AttributeValue {
-    S(value.to_owned())
+    S(value.into())
 }
 
 /// Items that use each value as a sort key, a partition key, an index key, an attribute value, an attribute name
@@ -175,9 +175,9 @@ fn set_of(values: &[Scalar]) -> AttributeValue {
         };
     }
     match values.first() {
-        Some(Scalar::N(_)) => Ns(numbers),
-        Some(Scalar::B(_)) => Bs(binaries),
-        _ => Ss(texts),
+        Some(Scalar::N(_)) => Ns(numbers.into()),
+        Some(Scalar::B(_)) => Bs(binaries.into()),
+        _ => Ss(texts.into()),
     }
 }
 
@@ -206,7 +206,7 @@ fn confusable_keys(scalar: impl Fn(String) -> Scalar) -> Vec<(Key, Item)> {
         .map(|(position, (hash, range))| {
             (
                 (scalar(hash), Some(scalar(range))),
-                attributes([(VALUE, S(position.to_string()))]),
+                attributes([(VALUE, S(position.to_string().into()))]),
             )
         });
     items.collect()
@@ -223,7 +223,7 @@ fn large_items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, 
             .collect();
         let mut text = period.repeat(length / period.len() + 1);
         text.truncate(length);
-        S(text)
+        S(text.into())
     };
     let mut values = vec![
         letters(rng, 4_097),
@@ -234,19 +234,19 @@ fn large_items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, 
         )]))]),
         letters(rng, ITEM_SIZE_BYTES_MAX - key_and_name_bytes),
         // Characters of several bytes lie across every buffer boundary.
-        S("é日😀".repeat(24_000)),
-        S("😀é日".repeat(24_000)),
+        S("é日😀".repeat(24_000).into()),
+        S("😀é日".repeat(24_000).into()),
         // These two exceed the item limit, and a megabyte, once they are encoded.
-        B(random_bytes(rng, 1_021).repeat(380)),
-        S("\u{1}".repeat(180_000)),
-        B(random_bytes(rng, 70_000)),
+        B(random_bytes(rng, 1_021).repeat(380).into()),
+        S("\u{1}".repeat(180_000).into()),
+        B(random_bytes(rng, 70_000).into()),
     ];
     values.extend((0..count).map(|position| letters(rng, 400_000 - position)));
     let items = values.into_iter().enumerate().map(|(position, value)| {
         let mut item = attributes([(VALUE, value)]);
         if position < 3 {
             item.insert(GROUP_INDEX_KEY.to_owned(), text("large"));
-            item.insert(RANK_INDEX_KEY.to_owned(), S(position.to_string()));
+            item.insert(RANK_INDEX_KEY.to_owned(), S(position.to_string().into()));
         }
         (key(position), item)
     });
@@ -271,7 +271,10 @@ fn many_items(rng: &mut SeededRng, count: usize) -> Vec<(Key, Item)> {
         );
         (
             key,
-            attributes([(VALUE, S(value)), (RANK_INDEX_KEY, number(position % 7))]),
+            attributes([
+                (VALUE, S(value.into())),
+                (RANK_INDEX_KEY, number(position % 7)),
+            ]),
         )
     });
     items.collect()
@@ -284,7 +287,7 @@ fn flatten(schema: &Schema, mut item: Item) -> Option<Item> {
         schema.is_key(name) || (name == VALUE && !matches!(value, L(_) | B(_)))
     });
     if let Some(N(number)) = item.get(VALUE) {
-        item.insert(VALUE.to_owned(), S(number.to_string()));
+        item.insert(VALUE.to_owned(), S(number.to_string().into()));
     }
     let is_legal = |character: char| !character.is_control() || matches!(character, '\r' | '\n');
     let is_representable = |value: &AttributeValue| match value {

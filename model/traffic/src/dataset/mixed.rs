@@ -187,7 +187,7 @@ impl Generator<'_> {
             1 | 2 => values::scalar("N", rng).value(),
             3 => values::scalar("B", rng).value(),
             4 => rng
-                .pick(&Null, &[&Bool(false), &Bool(true), &S(String::new())])
+                .pick(&Null, &[&Bool(false), &Bool(true), &S("".into())])
                 .clone(),
             5 => Ss((0..=length).map(|_| values::edge_case_text(rng)).collect()),
             6 => Ns((0..=length)

@@ -180,11 +180,13 @@ fn edge_case_value(kind: Kind, rng: &mut SeededRng) -> AttributeValue {
     let random_number = rng.below(1 << 32);
     match kind {
         Kind::Numbers => N(Number::from(u64::MAX - random_number)),
-        Kind::Text => S(format!(" \"e\u{301}\\\r\n😀\0{random_number} ")),
-        Kind::Bytes => B([&[0, 0xff, 0xfb][..], &random_number.to_le_bytes()].concat()),
+        Kind::Text => S(format!(" \"e\u{301}\\\r\n😀\0{random_number} ").into()),
+        Kind::Bytes => B([&[0, 0xff, 0xfb][..], &random_number.to_le_bytes()]
+            .concat()
+            .into()),
         Kind::Documents => AttributeValue::map(values::edge_case_attributes(rng)),
-        Kind::Large => S(format!("{random_number:010}").repeat(900)),
-        Kind::Many | Kind::History | Kind::Mixed => S(random_number.to_string()),
+        Kind::Large => S(format!("{random_number:010}").repeat(900).into()),
+        Kind::Many | Kind::History | Kind::Mixed => S(random_number.to_string().into()),
     }
 }
 
@@ -196,7 +198,7 @@ fn near_equal_value_changes(schema: &Schema, round: usize) -> impl Iterator<Item
             AttributeValue::map(attributes([("m", value)])),
         )]))
     };
-    let long = |last: char| S(format!("{}{last}", "x".repeat(4_200)));
+    let long = |last: char| S(format!("{}{last}", "x".repeat(4_200)).into());
     let pairs = [
         (text("1"), number(1)),
         (number(1), Bool(true)),
@@ -204,8 +206,8 @@ fn near_equal_value_changes(schema: &Schema, round: usize) -> impl Iterator<Item
         (text("ab"), text("ba")),
         (text("a"), text("A")),
         (text("a"), text("a ")),
-        (text("YQ=="), B(b"a".to_vec())),
-        (B(vec![0xfe]), B(vec![0xff])),
+        (text("YQ=="), B(b"a".to_vec().into())),
+        (B([0xfe].into()), B([0xff].into())),
         (N(Number::from(u64::MAX)), N(Number::from(u64::MAX - 1))),
         (
             AttributeValue::list(vec![number(1), number(2)]),
@@ -317,7 +319,7 @@ fn expiring(schema: &Schema, at_s: u64) -> impl Iterator<Item = Effect> {
         .chain(non_expiring_times)
         .map(|time| N(time.into()));
     times
-        .chain([S(at_s.to_string())])
+        .chain([S(at_s.to_string().into())])
         .enumerate()
         .map(|(position, time)| {
             let key = schema.ordinary_key(EXPIRING_KEYS_START + position);

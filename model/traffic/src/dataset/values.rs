@@ -100,7 +100,7 @@ pub(super) fn edge_case_attributes(rng: &mut SeededRng) -> Item {
             Null,
             Bool(false),
             AttributeValue::list(Vec::new()),
-            S(String::new()),
+            S("".into()),
         ]),
         _ => AttributeValue::map(Item::from_iter([(
             "S".to_owned(),
@@ -108,9 +108,9 @@ pub(super) fn edge_case_attributes(rng: &mut SeededRng) -> Item {
         )])),
     };
     Item::from_iter([
-        ("hard_text".to_owned(), S(text(rng))),
+        ("hard_text".to_owned(), S(text(rng).into())),
         ("hard_number".to_owned(), number.map_or(Null, N)),
-        ("hard_bytes".to_owned(), B(binary(rng))),
+        ("hard_bytes".to_owned(), B(binary(rng).into())),
         (format!("hard {}", text(rng)), nested),
     ])
 }

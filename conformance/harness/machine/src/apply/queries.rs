@@ -302,8 +302,8 @@ impl SortValue {
     fn of(value: &Value) -> Option<Self> {
         match resolved(value)? {
             AttributeValue::N(number) => Some(Self::Number(number)),
-            AttributeValue::S(text) => Some(Self::Bytes(text.into_bytes())),
-            AttributeValue::B(bytes) => Some(Self::Bytes(bytes)),
+            AttributeValue::S(text) => Some(Self::Bytes(text.as_bytes().to_vec())),
+            AttributeValue::B(bytes) => Some(Self::Bytes(bytes.to_vec())),
             _ => None,
         }
     }

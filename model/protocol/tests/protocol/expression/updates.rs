@@ -64,6 +64,23 @@ fn an_update_copies_only_the_documents_that_it_changes() {
 }
 
 #[test]
+fn an_update_copies_no_other_string_binary_or_set() {
+    let address = |value: &AttributeValue| match value {
+        AttributeValue::S(text) => text.as_ptr(),
+        AttributeValue::B(bytes) => bytes.as_ptr(),
+        AttributeValue::Ss(set) => std::ptr::from_ref(set.first().unwrap()).cast(),
+        AttributeValue::Ns(set) => std::ptr::from_ref(set.first().unwrap()).cast(),
+        other => panic!("{other:?}"),
+    };
+    let before = sample_item();
+    let after = update(before.clone(), "SET num = num + :one").unwrap();
+    for name in ["word", "bin", "tags", "nums"] {
+        let (old, new) = (before.get(name).unwrap(), after.get(name).unwrap());
+        assert_eq!(address(old), address(new), "{name}");
+    }
+}
+
+#[test]
 fn set_past_the_end_of_a_list_appends() {
     let expected = Some(list(&[s("a"), s("b"), n("3"), n("1"), n("10")]));
     assert_eq!(

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lookback_protocol::value::AttributeValue::{self, Bs, L, M, N, Ns, Ss};
-use lookback_protocol::value::Item;
+use lookback_protocol::value::{Item, Set};
 use serde_json::{Map, Value, json};
 
 use super::{ATTRIBUTE_NAMES, GROUP_INDEX_KEY, Generator, RANK_INDEX_KEY, VALUE};
@@ -319,21 +319,21 @@ impl Generator<'_> {
 fn add_or_delete_set_elements<T: Ord + Clone>(
     expression: &mut Expression,
     path: &str,
-    set: BTreeSet<T>,
+    set: Set<T>,
     element: T,
     is_delete: bool,
-    to_attribute_value: fn(BTreeSet<T>) -> AttributeValue,
+    to_attribute_value: fn(Set<T>) -> AttributeValue,
 ) -> Option<AttributeValue> {
     let operand: BTreeSet<T> = set.first().cloned().into_iter().chain([element]).collect();
     let (clause, result) = if is_delete {
-        ("DELETE", &set - &operand)
+        ("DELETE", &*set - &operand)
     } else {
-        ("ADD", &set | &operand)
+        ("ADD", &*set | &operand)
     };
     expression.add_action(
         clause,
         format!("{path} ?"),
-        Some(&to_attribute_value(operand)),
+        Some(&to_attribute_value(operand.into())),
     );
-    (!result.is_empty()).then(|| to_attribute_value(result))
+    (!result.is_empty()).then(|| to_attribute_value(result.into()))
 }

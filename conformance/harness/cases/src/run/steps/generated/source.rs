@@ -88,7 +88,7 @@ fn encode_csv(items: &[&Item], uses_alternate_format: bool) -> csv::Result<Vec<u
     writer.write_record(&columns)?;
     for item in items {
         writer.write_record(columns.iter().map(|name| match item.get(*name) {
-            Some(AttributeValue::S(text)) => text.clone(),
+            Some(AttributeValue::S(text)) => text.to_string(),
             Some(AttributeValue::N(number)) => number.to_string(),
             _ => String::new(),
         }))?;
