@@ -208,6 +208,10 @@ impl Reproduction {
         if let Some(times) = self.times_of_day {
             story.fact("when", &times.words());
         }
+        if !self.has_forced_clock && pytest::needs_movable_clock(&self.test) {
+            let note = "it needs hours or days to pass, so the test is skipped until its helper `wait` moves your emulator's clock";
+            story.fact("note", note);
+        }
         if self.sequence.restart_count() > 0 {
             let name = pytest::RESTART_VARIABLE;
             let note = format!(

@@ -18,7 +18,7 @@ use lookback_reporting::story::plain::{self, TableDefinition};
 use serde_json::Value;
 
 use super::Journal;
-use super::feeds::feeding_steps;
+use super::feeds::{feeding_steps, uses_variable};
 use super::relevance::Relevance;
 use super::split::SplitBatch;
 use super::timeline::{Timeline, TimelineEntry};
@@ -38,6 +38,16 @@ const UNFILTERED_SHRUNK_CHANGES_MAX: usize = 14;
 const FIELDS_THAT_DEPEND_ON_ITEMS: [&str; 3] = ["Count", "Size", "/ImportStatus"];
 /// A failure is about billing if the name of a field of its request, or of the wrong field, contains one of these.
 const BILLING_WORDS: [&str; 3] = ["BillingMode", "Throughput", "IndexUpdates"];
+/// The operations whose outcome depends on the settings of a table.
+const USES_OF_SETTINGS: [Operation; 7] = [
+    Operation::DescribeTable,
+    Operation::UpdateTable,
+    Operation::DeleteTable,
+    Operation::DescribeBackup,
+    DeleteBackup,
+    Operation::RestoreTableFromBackup,
+    Operation::RestoreTableToPointInTime,
+];
 
 impl Journal {
     /// Attaches events to the first findings. Event times count only the case's own waits, so they are the same in every run.
@@ -103,9 +113,14 @@ fn told_of(
         input.unset("ExclusiveStartKey");
     }
 
+    let mut remarks = remarks_on_sending(failing) + remark_on_owner(program, failing);
+    if let Some(split) = &split {
+        remarks += &format!("({}) ", split.remark);
+    }
+
     let mut calls = StoryCalls {
         earlier: Vec::new(),
-        last: last_call(timeline, finding, failing, &input, split.as_ref()),
+        last: last_call(timeline, finding, failing, &input, &remarks),
         requested_keys: requested_keys(&input),
         recovery_points_s: recovery_points_s(timeline, &input),
         is_about_items: is_about_items(finding, failing),
@@ -131,6 +146,8 @@ struct Choice {
     feeding_steps: BTreeSet<usize>,
     /// Whether the failure is about billing or capacity, so that it matters how a table was defined.
     is_about_billing: bool,
+    /// Whether the failure is about a table and not about its items, so that the settings with which that was created matter.
+    is_about_settings: bool,
     /// If the failing call is one of a series of invalid requests: their operation. Those that were rejected explain nothing.
     invalid_operation: Option<Operation>,
 }
@@ -156,6 +173,10 @@ impl Choice {
             feeding_steps: feeding_steps(program, &shown),
             is_about_billing: !input.has("KeySchema")
                 && subjects.any(|it| BILLING_WORDS.iter().any(|word| it.contains(word))),
+            is_about_settings: !is_about_items(finding, failing)
+                && failing
+                    .operation()
+                    .is_some_and(|it| USES_OF_SETTINGS.contains(&it)),
             relevance,
             invalid_operation: failing
                 .operation()
@@ -183,8 +204,9 @@ impl Choice {
                 && !is_arn_of_table
                 && position.is_some_and(|it| self.feeding_steps.contains(&it));
         }
-        let defines_billing = self.is_about_billing && entry.operation() == Some(CreateTable);
-        (is_change(entry) || defines_billing) && self.is_relevant(entry)
+        let defines_cause = entry.operation() == Some(CreateTable)
+            && (self.is_about_billing || self.is_about_settings && has_settings(&entry.input()));
+        (is_change(entry) || defines_cause) && self.is_relevant(entry)
     }
 }
 
@@ -263,6 +285,12 @@ fn is_change(entry: &TimelineEntry<'_>) -> bool {
     !sets_up_table && !entry.is_read()
 }
 
+/// Whether a CreateTable asks for more than every table has.
+fn has_settings(request: &Value) -> bool {
+    let mut names = request.fields("").map(|(name, _)| name.as_str());
+    names.any(|it| it != "TableName" && !plain::is_of_every_definition(it))
+}
+
 /// Whether writes of items can explain a finding.
 fn is_about_items(finding: &Finding, failing: &TimelineEntry<'_>) -> bool {
     let pointer = finding.pointer().unwrap_or_default();
@@ -336,6 +364,17 @@ fn remarks_on_sending(entry: &TimelineEntry<'_>) -> String {
     }
 }
 
+/// Says so if a request names what another account or region has, which the short name of an ARN would hide.
+fn remark_on_owner(program: &Program, entry: &TimelineEntry<'_>) -> &'static str {
+    let uses = |name| (entry.step.index).is_some_and(|it| uses_variable(program, it, name));
+    match (uses("other_account"), uses("other_region")) {
+        (true, true) => "(naming another account and region) ",
+        (true, false) => "(naming another account) ",
+        (false, true) => "(naming another region) ",
+        (false, false) => "",
+    }
+}
+
 /// The caller, the fault and the error of a call before the failing one. The failing call needs no remark on its error, which the story prints anyway.
 fn remarks_on_earlier_call(entry: &TimelineEntry<'_>) -> String {
     match entry.error {
@@ -350,7 +389,7 @@ fn last_call(
     finding: &Finding,
     failing: &TimelineEntry<'_>,
     input: &Value,
-    split: Option<&SplitBatch>,
+    remarks: &str,
 ) -> Last {
     let is_of_description = finding
         .pointer()
@@ -368,17 +407,8 @@ fn last_call(
     if ["object", "objects"].contains(&finding.operation()) && failing.is_read() {
         return Last::Call(Event::new(failing.at_s, "(the bucket is read)", ""));
     }
-    let mut remarks = remarks_on_sending(failing);
-    if let Some(split) = split {
-        remarks += &format!("({}) ", split.remark);
-    }
-    Last::Call(event(
-        timeline,
-        failing,
-        input,
-        &remarks,
-        TableDefinition::Shown,
-    ))
+    let shown = event(timeline, failing, input, remarks, TableDefinition::Shown);
+    Last::Call(shown)
 }
 
 /// Formats a request, an upload or a restart as a line of a story. Earlier writes are formatted later, when the wrong item is chosen.

@@ -34,3 +34,12 @@ pub(super) fn feeding_steps(program: &Program, shown: &BTreeSet<usize>) -> BTree
     }
     feeding
 }
+
+/// Whether the step at `position` uses a variable, itself or through a `let`.
+pub(super) fn uses_variable(program: &Program, position: usize, name: &str) -> bool {
+    let feeding = feeding_steps(program, &BTreeSet::from([position]));
+    let feeding = feeding.iter().filter_map(|it| program.steps.get(*it));
+    let lets = feeding.filter(|it| matches!(it, Action::Let(_)));
+    let mut steps = lets.chain(program.steps.get(position));
+    steps.any(|step| step.templates().values.iter().any(|it| mentions(it, name)))
+}

@@ -9,7 +9,9 @@ use lookback_protocol::wire::Operation;
 use serde_json::Value;
 
 use super::api::{is_about_items, path_in_response};
-use super::differences::{AnswerKind, DifferingRequest, rule_of_operation, ruling_of_rows};
+use super::differences::{
+    AnswerKind, DifferingRequest, rule_of_operation, rule_of_request, ruling_of_rows,
+};
 use super::request::Survey;
 use super::table::{self, FieldClass, KnowledgeRow, Placed, Topic};
 use crate::finding::{Blamed, Finding, Got, Insight, Mismatch, Place, RecoveryPath};
@@ -367,6 +369,13 @@ impl<'f, 'c> Citation<'f, 'c> {
             && let Some(rule) = self.rule_of_failed_operation(found)
         {
             return Some(rule);
+        }
+        // The option that has the condition says when it holds.
+        let failed_condition = rejected(ErrorCode::ConditionalCheckFailedException);
+        if (expected, found) == (failed_condition, AnswerKind::Accepted)
+            && self.request.get("Expected").is_some()
+        {
+            return rule_of_request(self.operation, "Expected");
         }
         let call = DifferingRequest {
             operation: self.operation,

@@ -393,6 +393,11 @@ pub enum TableDefinition {
     Hidden,
 }
 
+/// Whether a field gives the keys or the billing of a table.
+pub fn is_of_every_definition(name: &str) -> bool {
+    KEY_FIELDS.contains(&name) || BILLING_FIELDS.contains(&name)
+}
+
 /// The kinds of field in a request, in the order in which they are shown. The least informative come last.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum FieldKind {
@@ -413,7 +418,7 @@ impl FieldKind {
         match name {
             "TableCreationParameters" | "Key" | "Item" => Self::KeyOrItem,
             _ if name.starts_with("ExpressionAttribute") => Self::ExpressionAttributes,
-            _ if KEY_FIELDS.contains(&name) || BILLING_FIELDS.contains(&name) => Self::Definition,
+            _ if is_of_every_definition(name) => Self::Definition,
             _ => Self::Other,
         }
     }
@@ -471,6 +476,11 @@ fn request_field(
         Value::Object(_) | Value::Array(_) if needs_no_name => value(content),
         // Without its name, `Enabled=true` would not say what is enabled.
         Value::Object(_) if name == "SSESpecification" => format!("{name}={}", value(content)),
+        // Its presence is what makes some requests invalid.
+        Value::Object(_) if name == "IncrementalExportSpecification" => {
+            let fields = request(content, definition, seconds_since_start);
+            format!("{name}={{{fields}}}")
+        }
         // The fields of a `TimeToLiveSpecification` and the like are shown as if they were the request's own.
         Value::Object(fields) if name.ends_with("Specification") && !fields.is_empty() => {
             request(content, TableDefinition::Shown, seconds_since_start)

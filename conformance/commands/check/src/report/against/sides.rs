@@ -67,7 +67,11 @@ pub(super) fn wrong(sighting: &CaseSighting<'_>, finding: &Finding) -> String {
 pub(super) fn other(sighting: &CaseSighting<'_>, finding: &Finding) -> String {
     let other_run = sighting.other;
     let Some(other_result) = sighting.difference.other else {
-        if other_run.results.checks.contains_key(sighting.difference.id) {
+        if other_run
+            .results
+            .checks
+            .contains_key(sighting.difference.id)
+        {
             return "it got another request, because of its own defects".to_owned();
         }
         return format!("not reached: {}", other_run.why_ended());
