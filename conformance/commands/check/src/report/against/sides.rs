@@ -76,6 +76,10 @@ pub(super) fn other(sighting: &CaseSighting<'_>, finding: &Finding) -> String {
         }
         return format!("not reached: {}", other_run.why_ended());
     };
+    // The same value may be right in one of the allowed responses, and wrong in another.
+    if !finding.variants.is_empty() && finding.pointer().is_some() && !other_result.is_wrong() {
+        return "one of the allowed responses".to_owned();
+    }
     if is_about_one_response(finding)
         && let Some(exchange) = exchange_with_request_of(other_run, finding)
         && let Some(response) = response_text(exchange, finding)
