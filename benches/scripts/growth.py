@@ -1,127 +1,146 @@
 #!/usr/bin/env python3
-"""Finds the requests whose CPU time grows with something in the reference server that their job does not touch."""
+"""Finds the requests and commands whose CPU time or memory grows faster than their job, and where an emulator is ahead.
+
+A service gets n and then 10 n of one thing, such as tables, and each time a tour of all operations. A command gets an
+input of size n and 10 n. The status is 1 if anything is flagged. Linux only.
+"""
 
 import argparse
 import statistics
 import sys
-from collections.abc import Callable
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import AbstractContextManager
+from pathlib import Path
 from typing import NamedTuple
 
-from meter import Meter, metered
-from server import definition
-from tour import BUCKET, EXPIRY, PLAN, TABLE, TABLE_ARN, key, prepare, start_backup_job, start_import, tour
+import meter
+from commands import COMMANDS, Command, Workshop
+from meter import Meter
+from things import THINGS, Thing
+from tour import prepare, served, tour
 
-TOURS = 9
 FACTOR = 10
+TOURS, EMULATOR_TOURS = 9, 3
 # Caches and noise make a request up to this much slower on a larger server.
 SLACK = 2.5
+# Less than this cannot be told from noise.
+NOISE_US, NOISE_BYTES = 20, 4e6
+# An emulator gets only as many things as it takes in this time. That is in its favour.
+EMULATOR_FILLING_S = 5
 
 
-class Thing(NamedTuple):
-    """Something of which a server can hold many."""
+class Figures(NamedTuple):
+    """What a service costs while it holds some number of one thing."""
 
-    few: int
-    add: Callable[[Meter, int], object]
-    # The requests whose job is proportional to it.
-    touched_by: tuple[str, ...] = ()
-
-
-def write_items(server: Meter, number: int, request: str, member: str) -> None:
-    """Put or delete the 25 items with this number."""
-    writes = [{request: {member: key(f"item-{number}-{it}")}} for it in range(25)]
-    server.dynamodb("BatchWriteItem", RequestItems={TABLE: writes})
+    things: int
+    # The median of each request.
+    cpu_us: dict[str, float]
+    resident_bytes: int
+    # What the things have added to it since the figures before.
+    added_bytes: int
 
 
-def add_items(server: Meter, number: int) -> None:
-    """Add 25 items."""
-    write_items(server, number, "PutRequest", "Item")
-
-
-def add_deleted_items(server: Meter, number: int) -> None:
-    """Add 25 items to the history."""
-    add_items(server, number)
-    write_items(server, number, "DeleteRequest", "Key")
-
-
-def add_table(server: Meter, number: int) -> None:
-    """Add a table with a time to live."""
-    server.dynamodb("CreateTable", **definition(f"table-{number}"))
-    server.wait(60)
-    server.dynamodb("UpdateTimeToLive", TableName=f"table-{number}", TimeToLiveSpecification=EXPIRY)
-
-
-def add_export(server: Meter, _number: int) -> None:
-    """Add a finished export."""
-    server.dynamodb("ExportTableToPointInTime", TableArn=TABLE_ARN, S3Bucket=BUCKET)
-    server.wait(60)
-
-
-def add_import(server: Meter, number: int) -> None:
-    """Add a finished import, with its table."""
-    start_import(server, f"import-{number}")
-    server.wait(60)
-
-
-def add_recovery_point(server: Meter, _number: int) -> None:
-    """Add a recovery point, with its job."""
-    start_backup_job(server)
-    server.wait(600)
-
-
-COPYING = ("the work of a restore", "the work of a full export", "DeleteTable of a copy")
-THINGS = {
-    "25 items": Thing(100, add_items, COPYING),
-    "25 versions": Thing(200, lambda server, _: add_items(server, 0)),
-    "25 deleted items": Thing(100, add_deleted_items),
-    "table": Thing(500, add_table),
-    "backup": Thing(1000, lambda server, _: server.dynamodb("CreateBackup", TableName=TABLE, BackupName="one")),
-    "export": Thing(200, add_export),
-    "import": Thing(300, add_import),
-    "object": Thing(1000, lambda server, number: server.s3("PutObject", f"PUT /{BUCKET}/logs/{number}", "x")),
-    "bucket": Thing(500, lambda server, number: server.s3("CreateBucket", f"PUT /bucket-{number}")),
-    "recovery point": Thing(300, add_recovery_point),
-    "vault": Thing(300, lambda server, number: server.backup("CreateBackupVault", BackupVaultName=f"vault-{number}")),
-    "plan": Thing(
-        30,
-        lambda server, number: server.backup(
-            "CreateBackupPlan", BackupPlan={**PLAN, "BackupPlanName": f"plan-{number}"}
-        ),
-    ),
-}
-
-
-def measure(program: str, thing: Thing, count: int) -> tuple[dict[str, float], float]:
-    """Return the median CPU time of each request beside this many things, and the bytes that each thing takes."""
-    with metered(program) as server:
+def measure(service: AbstractContextManager[Meter], thing: Thing) -> list[Figures]:
+    """Return the figures at n and at 10 n."""
+    figures: list[Figures] = []
+    with service as server:
+        is_emulator = isinstance(server, meter.Emulator)
         prepare(server)
         tour(server, "warm-up")
-        before = server.resident_bytes()
-        for number in range(count):
-            thing.add(server, number)
-        size_bytes = (server.resident_bytes() - before) / count
-        server.cpu_us.clear()
-        for number in range(TOURS):
-            tour(server, f"tour-{number}")
-        return {name: statistics.median(times) for name, times in server.cpu_us.items()}, size_bytes
+        count = 0
+        for wanted in [thing.few, FACTOR * thing.few]:
+            before_bytes, deadline = server.resident_bytes(), time.monotonic() + EMULATOR_FILLING_S
+            while count < wanted and not (is_emulator and time.monotonic() > deadline):
+                thing.add(server, count)
+                count += 1
+            size_bytes = server.resident_bytes()
+            server.cpu_us.clear()
+            for number in range(EMULATOR_TOURS if is_emulator else TOURS):
+                tour(server, f"tour-{wanted}-{number}")
+            cpu_us = {name: statistics.median(times) for name, times in server.cpu_us.items()}
+            figures.append(Figures(count, cpu_us, size_bytes, size_bytes - before_bytes))
+    return figures
+
+
+def growth_gaps(thing: Thing, few: Figures, many: Figures) -> Iterator[str]:
+    """What grows faster than its job."""
+    for request, time_us in many.cpu_us.items():
+        if time_us > NOISE_US + few.cpu_us[request] * SLACK * (FACTOR if request in thing.touched_by else 1):
+            yield f"{request}: {few.cpu_us[request]:.0f} µs, and then {time_us:.0f} µs"
+    if many.added_bytes > (NOISE_BYTES + few.added_bytes * SLACK) * (FACTOR - 1):
+        yield f"memory: {few.added_bytes / 1e6:.0f} MB, and then {many.added_bytes / 1e6:.0f} MB more"
+
+
+def leads(ours: Figures, theirs: Figures) -> Iterator[str]:
+    """Where an emulator is ahead."""
+    for request, time_us in theirs.cpu_us.items():
+        if time_us < ours.cpu_us[request]:
+            yield f"{request} at {ours.things}: {time_us:.0f} µs, against our {ours.cpu_us[request]:.0f} µs"
+
+
+def report(heading: str, gaps: list[str]) -> bool:
+    """Print a line of figures and its gaps. Return whether it has any."""
+    print(heading, *gaps, sep="\n  FLAGGED ", flush=True)
+    return bool(gaps)
+
+
+def report_thing(options: argparse.Namespace, name: str) -> bool:
+    """Measure one thing on each service. Return whether anything is flagged."""
+    thing, is_flagged = THINGS[name], False
+    over_http = measure(meter.server(options.program), thing)
+    timed = {" ".join(it.split()[: 1 + it.startswith("S3") + 2 * it.startswith("AWS")]) for it in over_http[0].cpu_us}
+    if untimed := served() - timed:
+        sys.exit(f"tour.py has to call {', '.join(sorted(untimed))}")
+    interfaces = {"over HTTP": over_http, "in process": measure(meter.in_process(options.in_process), thing)}
+    for interface, (few, many) in interfaces.items():
+        each_bytes = many.added_bytes / (many.things - few.things)
+        heading = f"{name} {interface}, {few.things} and {many.things} times: {each_bytes:.0f} bytes each"
+        is_flagged |= report(heading, list(growth_gaps(thing, few, many)))
+    for peer in options.peer:
+        few, many = measure(meter.emulator(peer), thing)
+        ratios = {it: time_us / over_http[1].cpu_us[it] for it, time_us in many.cpu_us.items()}
+        closest = min(ratios, key=lambda it: ratios[it])
+        heading = (
+            f"{name} on {peer}, {few.things} and {many.things} times: {len(ratios)} requests take"
+            f" {statistics.median(ratios.values()):.1f} times our CPU, {closest} {ratios[closest]:.1f} times;"
+            f" {many.resident_bytes / over_http[1].resident_bytes:.1f} times our memory"
+        )
+        is_flagged |= report(heading, [*leads(over_http[0], few), *leads(over_http[1], many)])
+    return is_flagged
+
+
+def report_command(workshop: Workshop, name: str, command: Command) -> bool:
+    """Measure one command. Return whether anything is flagged."""
+    few, many = (command.run(workshop, size) for size in [command.few, FACTOR * command.few])
+    heading = (
+        f"{name}, {command.few} and {FACTOR * command.few} {command.unit}: {few.cpu_s:.2f} and {many.cpu_s:.2f} CPU s,"
+        f" {few.peak_bytes / 1e6:.0f} and {many.peak_bytes / 1e6:.0f} MB"
+    )
+    # Sorting and caches may double the cost of each unit.
+    limits = {
+        "CPU time": many.cpu_s / (few.cpu_s * FACTOR * 2),
+        "memory": many.peak_bytes / (few.peak_bytes * (FACTOR if command.holds_its_input else SLACK)),
+    }
+    return report(heading, [it for it, share in limits.items() if share > 1])
 
 
 def main() -> None:
-    """Print what grows too fast. The status is 1 if anything does."""
+    """Print the figures, and what is flagged."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("things", nargs="*", help=f"some of: {', '.join(THINGS)}")
-    parser.add_argument("--program", default="target/dist/lookback")
-    arguments = parser.parse_args()
-    has_gap = False
-    for name in arguments.things or THINGS:
-        thing = THINGS[name]
-        few_us, _ = measure(arguments.program, thing, thing.few)
-        many_us, size_bytes = measure(arguments.program, thing, FACTOR * thing.few)
-        print(f"{name}, {thing.few} and {FACTOR * thing.few} times: {size_bytes:.0f} bytes each", flush=True)
-        for request, time_us in many_us.items():
-            if time_us > few_us[request] * SLACK * (FACTOR if request in thing.touched_by else 1):
-                print(f"  {request}: {few_us[request]:.0f} µs, and then {time_us:.0f} µs", flush=True)
-                has_gap = True
-    sys.exit(has_gap)
+    parser.add_argument("names", nargs="*", help=f"some of: {', '.join([*THINGS, *COMMANDS])}")
+    parser.add_argument("--program", default="target/release/lookback")
+    parser.add_argument("--in-process", default="target/release/in_process", help="that program of lookback-benches")
+    parser.add_argument("--peer", action="append", default=[], help="an emulator to compare with; may be repeated")
+    options = parser.parse_args()
+    if unknown := set(options.names) - {*THINGS, *COMMANDS}:
+        parser.error(f"there is no thing or command {', '.join(sorted(unknown))}")
+    flags = [report_thing(options, name) for name in options.names or THINGS if name in THINGS]
+    with tempfile.TemporaryDirectory() as folder:
+        workshop = Workshop(str(Path(options.program).resolve()), Path(folder))
+        flags += [report_command(workshop, it, COMMANDS[it]) for it in options.names or COMMANDS if it in COMMANDS]
+    sys.exit(any(flags))
 
 
 if __name__ == "__main__":

@@ -472,16 +472,25 @@ fn each_profile_has_the_cases_of_the_one_before() {
         let cases = cases.filter(|it| selection.includes(it) && args.has_time_for(it, true));
         BTreeSet::from_iter(cases.map(|it| &it.id))
     };
-    let profiles = [
-        Profile::Promises,
-        Profile::Smoke,
-        Profile::Gate,
-        Profile::Quick,
-        Profile::Full,
-    ];
-    for pair in profiles.map(selected).windows(2) {
-        assert_eq!(pair[0].difference(&pair[1]).next(), None);
-        assert!(pair[0].len() < pair[1].len());
+    for middle in [Profile::Smoke, Profile::Gate] {
+        let profiles = [Profile::Promises, middle, Profile::Quick, Profile::Full];
+        for [smaller, larger] in profiles.map(selected).array_windows() {
+            assert_eq!(smaller.difference(larger).next(), None);
+            assert!(smaller.len() < larger.len());
+        }
+    }
+    // The gate has the rest of smoke, or else what replaces it or what it replaces.
+    let (gate, replacements) = (selected(Profile::Gate), corpus().replacements());
+    for id in selected(Profile::Smoke).difference(&gate) {
+        let is_replaced = replacements
+            .get(*id)
+            .is_some_and(|ids| ids.iter().all(|it| gate.contains(it)));
+        let mut replaced = replacements
+            .iter()
+            .filter(|(_, ids)| ids.contains(id))
+            .peekable();
+        let is_replacement = replaced.peek().is_some() && replaced.all(|(it, _)| gate.contains(it));
+        assert!(is_replaced || is_replacement, "{id}");
     }
 }
 

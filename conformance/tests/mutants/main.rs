@@ -114,6 +114,7 @@ fn main() {
         }),
         trial("clauses-are-known", || assert_clauses_are_known(corpus)),
         table::verification(whole_corpus, smoke),
+        table::gate_verification(whole_corpus, smoke),
     ];
     trials.extend(quick_profile::trials(mutants, corpus));
     trials.extend(promises::trials(corpus));

@@ -72,15 +72,12 @@ struct Search {
 }
 
 impl Search {
-    fn new(corpus: &'static Corpus, smoke: &SmokeProfile) -> Self {
+    fn new(sources: Vec<Source>, smoke: &SmokeProfile) -> Self {
         let mut catchers = BTreeMap::from_iter(crate::data::catchers(smoke));
         for (id, names) in &smoke.cases {
             catchers.extend(names.iter().map(|name| (name.clone(), id.clone())));
         }
-        Self {
-            sources: sources::all(corpus),
-            catchers,
-        }
+        Self { sources, catchers }
     }
 
     fn hunt<'s>(&self, mutant: &'s Mutant, source: &'s Source) -> Hunt<'s> {
@@ -180,7 +177,7 @@ pub fn write(corpus: &'static Corpus, smoke: &SmokeProfile) {
     let mut mutants = Vec::from_iter(lookback_mutants::all());
     mutants.sort_by_cached_key(|mutant| Md5::of(mutant.name).to_hex());
     mutants.truncate(sample.unwrap_or(usize::MAX));
-    let search = Search::new(corpus, smoke);
+    let search = Search::new(sources::all(corpus), smoke);
     search.measure(&mutants, |table| {
         std::fs::write(PATH, table.text()).unwrap();
         eprintln!("{} of {} mutants", table.rows.len(), mutants.len());
@@ -193,7 +190,7 @@ pub fn verification(corpus: &'static Corpus, smoke: &'static SmokeProfile) -> Tr
     let verify = move || {
         let rows = file::read_rows(&std::fs::read_to_string(PATH).unwrap());
         assert!(!rows.is_empty(), "{PATH} has no rows");
-        let search = Search::new(corpus, smoke);
+        let search = Search::new(sources::all(corpus), smoke);
         let mut losses = Vec::new();
         for (column, source) in search.sources.iter().enumerate() {
             let (caught, others): (Vec<&Row>, Vec<&Row>) =
@@ -216,4 +213,36 @@ pub fn verification(corpus: &'static Corpus, smoke: &'static SmokeProfile) -> Tr
         );
     };
     crate::trial("sources-catch-what-their-table-says", verify).with_ignored_flag(true)
+}
+
+/// The test that `--profile gate` catches each mutant that a case of smoke catches which it leaves out.
+pub fn gate_verification(corpus: &'static Corpus, smoke: &'static SmokeProfile) -> Trial {
+    let verify = move || {
+        let (gate, others): (Vec<_>, Vec<_>) =
+            corpus.cases.iter().partition(|it| smoke.gate_includes(it));
+        let left_out = others.into_iter().filter(|it| smoke.includes(&it.id));
+        let search = Search::new(Vec::new(), smoke);
+        let (gate, left_out) = (
+            sources::of_cases("gate", gate.into_iter()),
+            sources::of_cases("left out", left_out),
+        );
+        let is_lost = |mutant: &&Mutant| {
+            let (mut in_gate, mut elsewhere) =
+                (search.hunt(mutant, &gate), search.hunt(mutant, &left_out));
+            in_gate.go_on(BUDGET);
+            if !in_gate.cell.is_caught() {
+                elsewhere.go_on(usize::MAX);
+            }
+            if elsewhere.cell.is_caught() {
+                in_gate.go_on(usize::MAX);
+            }
+            elsewhere.cell.is_caught() && !in_gate.cell.is_caught()
+        };
+        let lost = lookback_mutants::all()
+            .iter()
+            .filter(is_lost)
+            .map(|it| it.name);
+        assert_eq!(Vec::from_iter(lost), [""; 0]);
+    };
+    crate::trial("gate-catches-what-smoke-catches", verify).with_ignored_flag(true)
 }

@@ -140,11 +140,11 @@ impl Service {
 
     /// Its CPU time so far, if the benchmark started it.
     pub(crate) fn cpu_ms(&self) -> Option<u64> {
-        crate::usage::cpu_ms(self.process.as_ref()?.id())
+        Some(self.process.as_ref()?.usage()?.cpu_ms)
     }
 
     /// Its resident memory, if the benchmark started it.
     pub(crate) fn memory_bytes(&self) -> Option<u64> {
-        crate::usage::memory_bytes(self.process.as_ref()?.id())
+        Some(self.process.as_ref()?.usage()?.resident_bytes)
     }
 }

@@ -15,4 +15,4 @@ pub mod unproved;
 
 pub use clock::PreloadedClock;
 pub use port::Port;
-pub use process::{LaunchSpec, Process};
+pub use process::{LaunchSpec, Process, Usage};

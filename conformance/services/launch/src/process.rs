@@ -7,6 +7,8 @@ mod job;
 mod spec;
 #[cfg(unix)]
 mod supervisor;
+#[cfg(target_os = "linux")]
+mod usage;
 
 use std::io;
 use std::process::ChildStdin;
@@ -32,6 +34,25 @@ const OUTPUT_LINES_MAX: usize = 10;
 pub struct Process {
     tree: ProcessTree,
     name: String,
+}
+
+/// What all processes of a service have used.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Usage {
+    pub cpu_ms: u64,
+    pub resident_bytes: u64,
+}
+
+#[cfg(not(target_os = "linux"))]
+impl Process {
+    /// Only Linux tells.
+    pub fn usage(&self) -> Option<Usage> {
+        None
+    }
+
+    pub(crate) fn is_computing(&self) -> bool {
+        false
+    }
 }
 
 impl Process {

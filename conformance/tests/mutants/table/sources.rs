@@ -267,6 +267,11 @@ fn source_of(case: &Case) -> &'static str {
     }
 }
 
+/// Some cases of the catalogue.
+pub fn of_cases(name: &'static str, cases: impl Iterator<Item = &'static Case>) -> Source {
+    Source::measured(name, "", cases.map(Program::of_case))
+}
+
 #[derive(Parser)]
 struct CommandLine {
     #[command(flatten)]

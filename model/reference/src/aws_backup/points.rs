@@ -27,31 +27,43 @@ fn groups_of(point: &Point) -> [Group; 3] {
 struct Index {
     /// No group is empty.
     groups: BTreeMap<Group, BTreeSet<Creation>>,
+    /// For each vault, and for all, the oldest point of each table.
+    oldest: BTreeSet<(Option<String>, Creation)>,
     /// The points that are deleted, but that listings still show.
     deleted: BTreeSet<Creation>,
 }
 
 impl Index {
     fn insert(&mut self, point: &Point) {
-        for group in groups_of(point) {
-            let members = self.groups.entry(group).or_default();
-            members.insert(point.creation());
-        }
+        self.change_groups(point, |members| members.insert(point.creation()));
         if point.content.is_none() {
             self.deleted.insert(point.creation());
         }
     }
 
     fn remove(&mut self, point: &Point) {
+        self.change_groups(point, |members| members.remove(&point.creation()));
+        self.deleted.remove(&point.creation());
+    }
+
+    fn change_groups(&mut self, point: &Point, change: impl Fn(&mut BTreeSet<Creation>) -> bool) {
         for group in groups_of(point) {
-            if let Some(members) = self.groups.get_mut(&group)
-                && members.remove(&point.creation())
-                && members.is_empty()
-            {
+            let members = self.groups.entry(group.clone()).or_default();
+            let before = members.first().copied();
+            change(members);
+            let after = members.first().copied();
+            if after.is_none() {
                 self.groups.remove(&group);
             }
+            if let (vault, Some(_table)) = group
+                && before != after
+            {
+                if let Some(before) = before {
+                    self.oldest.remove(&(vault.clone(), before));
+                }
+                self.oldest.extend(after.map(|it| (vault, it)));
+            }
         }
-        self.deleted.remove(&point.creation());
     }
 }
 
@@ -111,7 +123,7 @@ impl Points {
         (vault, table_arn): (Option<&str>, Option<&str>),
         end: Bound<Creation>,
         now_us: i64,
-    ) -> impl DoubleEndedIterator<Item = (Creation, &Point)> + use<'_> {
+    ) -> impl Iterator<Item = (Creation, &Point)> + use<'_> {
         let members = self.index.groups.get(&group(vault, table_arn));
         let range = (Bound::Unbounded, end);
         let creations = members.into_iter().flat_map(move |it| it.range(range));
@@ -119,11 +131,20 @@ impl Points {
         points.filter(move |(_, it)| it.listed_us <= now_us).rev()
     }
 
-    /// The ARNs of the tables that have a point in this vault, or in any.
-    pub fn tables<'a>(&'a self, vault: Option<&'a str>) -> impl Iterator<Item = &'a str> {
-        let groups = self.index.groups.range(group(vault, None)..);
-        let groups = groups.take_while(move |((name, _), _)| name.as_deref() == vault);
-        groups.filter_map(|((_, table_arn), _)| table_arn.as_deref())
+    /// The oldest point of each table in this vault, or in any, as far as it was created up to `end`. The newest comes first.
+    pub fn oldest_of_tables(
+        &self,
+        vault: Option<&str>,
+        end: Bound<Creation>,
+    ) -> impl Iterator<Item = (Creation, &Point)> {
+        let place = |creation| (vault.map(str::to_owned), creation);
+        let end = match end {
+            Bound::Unbounded => Bound::Included((i64::MAX, u64::MAX)),
+            end => end,
+        };
+        let range = (Bound::Included(place((i64::MIN, 0))), end.map(place));
+        let oldest = self.index.oldest.range(range).rev();
+        oldest.filter_map(|(_, it)| Some((*it, self.all.created(it)?)))
     }
 
     /// Whether the indexes match the points.

@@ -37,13 +37,14 @@ pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) ->
 fn page(service: &mut Service, call: &Call<'_>, input: &Input, vault: Option<&str>) -> Reply {
     let page = Page::new(service, input, "Results")?;
     let points = &service.aws_backup.of(call.caller).points;
-    let tables = points.tables(vault).filter_map(|arn| {
-        let mut listed = points.listed((vault, Some(arn)), Unbounded, call.now_us);
-        let newest = listed.next()?;
-        // A table has the place of its oldest point, so that a backup between two pages does not move it.
-        Some((listed.next_back().unwrap_or(newest).0, newest.1))
+    // A table has the place of its oldest point, so that a backup between two pages does not move it.
+    let tables = points.oldest_of_tables(vault, page.start());
+    let tables = tables.filter_map(|(place, oldest)| {
+        let group = (vault, Some(&*oldest.origin.table_arn));
+        let (_, newest) = points.listed(group, Unbounded, call.now_us).next()?;
+        Some((place, newest))
     });
-    Ok(page.of_unordered(tables, |it| entry(it, call)))
+    Ok(page.of(tables, |it| entry(it, call)))
 }
 
 pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {

@@ -35,17 +35,21 @@ fn parse_authorization(authorization: Option<&str>) -> Result<Caller, ServiceErr
             "Request is missing Authentication Token",
         ));
     };
-    let parameter = |name: &str| {
-        let mut fields = header.split([',', ' ']);
-        fields.find_map(|field| field.trim().strip_prefix(name)?.strip_prefix('='))
-    };
-    let missing: Vec<String> = ["Credential", "Signature", "SignedHeaders"]
-        .into_iter()
-        .filter(|name| parameter(name).is_none())
-        .map(|name| format!("Authorization header requires '{name}' parameter."))
-        .collect();
-    let Some(credential) = parameter("Credential").filter(|_| missing.is_empty()) else {
-        return Err(incomplete_signature_error(&missing.join(" ")));
+    let mut parameters = ["Credential", "Signature", "SignedHeaders"].map(|name| (name, None));
+    for field in header.split(',').flat_map(str::split_ascii_whitespace) {
+        for (name, value) in parameters.iter_mut().filter(|(_, value)| value.is_none()) {
+            *value = field
+                .strip_prefix(*name)
+                .and_then(|it| it.strip_prefix('='));
+        }
+    }
+    let [(_, Some(credential)), (_, Some(_)), (_, Some(_))] = parameters else {
+        let missing = parameters.iter().filter(|(_, value)| value.is_none());
+        let sentences =
+            missing.map(|(name, _)| format!("Authorization header requires '{name}' parameter."));
+        return Err(incomplete_signature_error(
+            &Vec::from_iter(sentences).join(" "),
+        ));
     };
     if !header.starts_with("AWS4-HMAC-SHA256") {
         return Err(incomplete_signature_error(

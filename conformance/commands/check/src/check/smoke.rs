@@ -12,6 +12,23 @@ use serde::{Deserialize, Serialize};
 
 use super::Promise;
 
+/// The cases of smoke that `--profile gate` leaves out. They are among the costliest on an emulator, and catch no mutant that the
+/// rest of the gate misses, which the mutation tests check. Smoke runs either them or the cases that they overlap with.
+const NOT_IN_GATE: [&str; 12] = [
+    "data-chain/a-minute-after-a-backup-numbers",
+    "data-chain/after-an-import-documents",
+    "data-export/ion-many",
+    "data-export/json-many",
+    "data-import/from-1010-objects-many",
+    "data-pitr/older-than-recovery-history",
+    "data-pitr/shared-table-bytes",
+    "data-pitr/shared-table-documents",
+    "data-pitr/shared-table-large",
+    "data-pitr/shared-table-many",
+    "data-pitr/shared-table-text",
+    "data-system-backup/restores-history",
+];
+
 /// The stories, and the cheapest cases that catch the data mutants which they leave. The mutation tests compute them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -44,8 +61,9 @@ impl SmokeProfile {
         self.cases.contains_key(id) || Promise::is_sampled(id)
     }
 
-    /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only that of smoke.
+    /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only some of smoke's.
     pub fn gate_includes(&self, case: &Case) -> bool {
-        self.includes(&case.id) || !(case.has_generated_data() || case.is_slow())
+        let is_cheap = !(case.has_generated_data() || case.is_slow());
+        is_cheap || (self.includes(&case.id) && !NOT_IN_GATE.contains(&case.id.as_str()))
     }
 }

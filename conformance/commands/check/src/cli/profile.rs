@@ -18,7 +18,8 @@ const QUICK_POLLS_S: f64 = 15.0;
 /// The longest total wait of a case in the profile of the promises, in seconds: a minute before and after one backup, and some. It also limits the wait for a job.
 const PROMISES_WAITS_S: f64 = 200.0;
 
-/// The set of cases to run. Each has all cases of the one before it, except that a real clock leaves only the promises time for long waits.
+/// The set of cases to run. Each has all cases of the one before it, except that a real clock leaves only the promises time for long waits,
+/// and that the gate leaves out some costly cases of smoke.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Profile {
     /// The sample of cases that shows which promises are kept.

@@ -231,3 +231,21 @@ fn an_excerpt_has_the_cause_before_a_long_backtrace() {
         assert_eq!(excerpt, ["cause", "1", "...", "100000", "last"]);
     });
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn only_a_service_with_a_busy_thread_is_computing() {
+    for (script, is_computing) in [("(while :; do :; done) & wait", true), ("sleep 600", false)] {
+        with_each_supervisor(script, |process, _| {
+            // Any process computes while it starts, so only a long series of equal readings counts.
+            let (started, mut count) = (Instant::now(), 0);
+            while count < 20 {
+                assert!(started.elapsed().as_secs() < HANG_S, "{script}");
+                let is_as_expected =
+                    process.usage().is_some() && process.is_computing() == is_computing;
+                count = if is_as_expected { count + 1 } else { 0 };
+                std::thread::sleep(Duration::from_millis(10));
+            }
+        });
+    }
+}

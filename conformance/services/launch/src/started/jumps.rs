@@ -4,7 +4,7 @@
 //! - A service may measure how long a token or a limit lasts by a monotonic clock, which does not jump.
 //!
 //! While the service reports work as CREATING, UPDATING or `IN_PROGRESS`, the clock therefore runs at most 20 times as fast as
-//! real time, for the first real second.
+//! real time, for the first real second. It does not jump at all while such a service keeps a processor busy.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -14,6 +14,8 @@ use crate::started::{Doubts, Mover, proof};
 const OFFSET_MAX: Duration = Duration::from_secs(5 * 365 * 86_400);
 /// A smaller advance cannot be told from a slow response, so it is proved together with the next.
 const PROVABLE_ADVANCE_MIN: Duration = Duration::from_secs(60);
+/// For how long work may hold the clock back by keeping a processor busy. A service may also spin while it waits for the clock.
+const COMPUTING_MAX: Duration = Duration::from_secs(20);
 
 /// What a run that has to confirm a failure does otherwise.
 #[derive(Clone, Copy, Debug, Default)]
@@ -115,7 +117,8 @@ impl Instance {
         time: Duration,
         care: Care,
     ) -> Result<(), Unreachable> {
-        let jump = time.saturating_sub(self.wait_for_work(time, care.work_limit).await);
+        let jump = time.saturating_sub(self.wait_while_computing(time).await);
+        let jump = jump.saturating_sub(self.wait_for_work(jump, care.work_limit).await);
         let pause = lock(&self.jumps).real_time_before(jump);
         if !pause.is_zero() {
             tokio::time::sleep(pause).await;
@@ -133,6 +136,34 @@ impl Instance {
         self.recipe.link.set_clock_offset(clock.offset());
         advanced
             .map_err(|error| Unreachable::Clock(format!("the clock cannot be advanced: {error}")))
+    }
+
+    /// Waits for at most `time` while work is running and the service computes, so that a failure afterwards needs no careful
+    /// run. Returns how long that took.
+    async fn wait_while_computing(&self, time: Duration) -> Duration {
+        let (started, mut wait) = (Instant::now(), Wait::new(time));
+        let polls = || lock(&self.jumps).polls(COMPUTING_MAX);
+        let is_computing = || {
+            lock(&self.running)
+                .as_ref()
+                .is_some_and(|it| it.process.is_computing())
+        };
+        let mut has_worked = false;
+        while !polls().is_empty() && is_computing() {
+            // At first, it may only be finishing its last response.
+            has_worked = wait.has_slept();
+            if wait.sleep().await.is_err() {
+                return time;
+            }
+        }
+        if !wait.has_slept() {
+            return Duration::ZERO;
+        }
+        // The responses show which work has ended meanwhile.
+        for poll in polls().iter().filter(|_| has_worked) {
+            drop(self.call(poll).await);
+        }
+        started.elapsed()
     }
 
     /// Waits for at most `time` while work is running that has had less than `work_limit`. Returns how long that took.

@@ -1,0 +1,39 @@
+//! What the processes of a service use of the machine. Only Linux tells.
+
+use procfs::WithCurrentSystemInfo as _;
+
+use super::{Process, Usage};
+
+/// All processes below this one.
+fn descendants(process: &procfs::process::Process) -> Vec<procfs::process::Process> {
+    let tasks = process.tasks().into_iter().flatten().flatten();
+    let ids = tasks.flat_map(|task| task.children().unwrap_or_default());
+    let children = ids.filter_map(|id| procfs::process::Process::new(id.cast_signed()).ok());
+    let families = children.flat_map(|child| descendants(&child).into_iter().chain([child]));
+    families.collect()
+}
+
+impl Process {
+    /// The processes of the service, without its supervisor.
+    fn members(&self) -> Vec<procfs::process::Process> {
+        let supervisor = procfs::process::Process::new(self.id().cast_signed());
+        supervisor.map(|it| descendants(&it)).unwrap_or_default()
+    }
+
+    /// What the service has used so far.
+    pub fn usage(&self) -> Option<Usage> {
+        let mut usage = Usage::default();
+        for stat in self.members().iter().filter_map(|it| it.stat().ok()) {
+            usage.cpu_ms += (stat.utime + stat.stime) * 1_000 / procfs::ticks_per_second().max(1);
+            usage.resident_bytes += stat.rss_bytes().get();
+        }
+        (usage.resident_bytes > 0).then_some(usage)
+    }
+
+    /// Whether a thread of the service runs at this instant, or waits for a processor.
+    pub(crate) fn is_computing(&self) -> bool {
+        let members = self.members();
+        let mut tasks = members.iter().flat_map(|it| it.tasks()).flatten().flatten();
+        tasks.any(|task| task.stat().is_ok_and(|it| it.state == 'R'))
+    }
+}
