@@ -37,30 +37,33 @@ class Figures(NamedTuple):
     things: int
     # The median of each request.
     cpu_us: dict[str, float]
-    resident_bytes: int
-    # What the things have added to it since the figures before.
+    # The memory of the things that were added since the figures before.
     added_bytes: int
 
 
 def measure(service: AbstractContextManager[Meter], thing: Thing) -> list[Figures]:
-    """Return the figures at n and at 10 n."""
+    """Return the figures at n and at 10 n, or none if the service cannot hold the thing."""
     figures: list[Figures] = []
     with service as server:
         is_emulator = isinstance(server, meter.Emulator)
         prepare(server)
         tour(server, "warm-up")
+        if thing.needs not in server.cpu_us:
+            return []
         count = 0
         for wanted in [thing.few, FACTOR * thing.few]:
             before_bytes, deadline = server.resident_bytes(), time.monotonic() + EMULATOR_FILLING_S
             while count < wanted and not (is_emulator and time.monotonic() > deadline):
                 thing.add(server, count)
                 count += 1
-            size_bytes = server.resident_bytes()
+            added_bytes = server.resident_bytes() - before_bytes
             server.cpu_us.clear()
+            server.is_timing = True
             for number in range(EMULATOR_TOURS if is_emulator else TOURS):
                 tour(server, f"tour-{wanted}-{number}")
+            server.is_timing = False
             cpu_us = {name: statistics.median(times) for name, times in server.cpu_us.items()}
-            figures.append(Figures(count, cpu_us, size_bytes, size_bytes - before_bytes))
+            figures.append(Figures(count, cpu_us, added_bytes))
     return figures
 
 
@@ -76,8 +79,14 @@ def growth_gaps(thing: Thing, few: Figures, many: Figures) -> Iterator[str]:
 def leads(ours: Figures, theirs: Figures) -> Iterator[str]:
     """Where an emulator is ahead."""
     for request, time_us in theirs.cpu_us.items():
-        if time_us < ours.cpu_us[request]:
+        if time_us + NOISE_US < ours.cpu_us[request]:
             yield f"{request} at {ours.things}: {time_us:.0f} µs, against our {ours.cpu_us[request]:.0f} µs"
+
+
+def sizes(few: Figures, many: Figures) -> str:
+    """How many things a service has held, and the memory of one."""
+    each_bytes = many.added_bytes / max(1, many.things - few.things)
+    return f"{few.things} and {many.things} times: {each_bytes:.0f} bytes each"
 
 
 def report(heading: str, gaps: list[str]) -> bool:
@@ -95,17 +104,17 @@ def report_thing(options: argparse.Namespace, name: str) -> bool:
         sys.exit(f"tour.py has to call {', '.join(sorted(untimed))}")
     interfaces = {"over HTTP": over_http, "in process": measure(meter.in_process(options.in_process), thing)}
     for interface, (few, many) in interfaces.items():
-        each_bytes = many.added_bytes / (many.things - few.things)
-        heading = f"{name} {interface}, {few.things} and {many.things} times: {each_bytes:.0f} bytes each"
-        is_flagged |= report(heading, list(growth_gaps(thing, few, many)))
+        is_flagged |= report(f"{name} {interface}, {sizes(few, many)}", list(growth_gaps(thing, few, many)))
     for peer in options.peer:
-        few, many = measure(meter.emulator(peer), thing)
+        if not (figures := measure(meter.emulator(peer), thing)):
+            print(f"{name} on {peer}: not offered")
+            continue
+        few, many = figures
         ratios = {it: time_us / over_http[1].cpu_us[it] for it, time_us in many.cpu_us.items()}
         closest = min(ratios, key=lambda it: ratios[it])
         heading = (
-            f"{name} on {peer}, {few.things} and {many.things} times: {len(ratios)} requests take"
-            f" {statistics.median(ratios.values()):.1f} times our CPU, {closest} {ratios[closest]:.1f} times;"
-            f" {many.resident_bytes / over_http[1].resident_bytes:.1f} times our memory"
+            f"{name} on {peer}, {sizes(few, many)}; {len(ratios)} requests take"
+            f" {statistics.median(ratios.values()):.1f} times our CPU, {closest} {ratios[closest]:.1f} times"
         )
         is_flagged |= report(heading, [*leads(over_http[0], few), *leads(over_http[1], many)])
     return is_flagged

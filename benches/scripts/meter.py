@@ -1,4 +1,4 @@
-"""Services whose CPU time is noted for each request: the server, the model in process, and the emulators. Linux only."""
+"""Services whose CPU time is noted for each request: the server, the model in process, and emulators. Linux only."""
 
 import base64
 import hashlib
@@ -25,6 +25,8 @@ ROUTES: dict[str, dict[str, str]] = json.loads((ROOT / "corpus/api/routes.json")
 # The longest that an emulator takes to create a table.
 EMULATOR_WAIT_S = 0.03
 START_S_MAX = 60
+# Linux adds to the CPU time of another process only once that has stopped running.
+SETTLING_S = 0.001
 
 
 class Refused(str):
@@ -39,8 +41,8 @@ REFUSED = Refused("refused")
 
 
 def resident_bytes(pid: int) -> int:
-    """The resident memory of a process."""
-    return 1024 * int(re.findall(r"VmRSS:\s+(\d+)", Path(f"/proc/{pid}/status").read_text())[0])
+    """The resident memory of a process, without its code."""
+    return 1024 * int(re.findall(r"RssAnon:\s+(\d+)", Path(f"/proc/{pid}/status").read_text())[0])
 
 
 class Meter(ABC):
@@ -49,6 +51,8 @@ class Meter(ABC):
     def __init__(self, pids: list[int]) -> None:
         """Measure these processes."""
         self.pids = pids
+        # Whether the figures are wanted, which makes each request take longer.
+        self.is_timing = False
         self.cpu_us: dict[str, list[float]] = defaultdict(list)
 
     def resident_bytes(self) -> int:
@@ -71,12 +75,16 @@ class Meter(ABC):
     def wait(self, seconds: int, name: str = "the clock") -> float:
         """Let time pass, which also does the work that becomes due. Return the new time."""
 
-    def finish(self, name: str) -> None:
-        """Wait for the work that the last request of this name has started, and add its CPU time to that request."""
+    def count_towards(self, request: str, name: str) -> None:
+        """Add the CPU time of the last call of this name to that of the request whose work it has done."""
+        time_us = sum(self.cpu_us.pop(name, []))
+        if self.cpu_us.get(request):
+            self.cpu_us[request][-1] += time_us
+
+    def finish(self, request: str) -> None:
+        """Wait for the work that the last request of this name has started."""
         self.wait(3600, "work")
-        work_us = self.cpu_us.pop("work")[0]
-        if self.cpu_us.get(name):
-            self.cpu_us[name][-1] += work_us
+        self.count_towards(request, "work")
 
 
 class Server(Meter):
@@ -104,6 +112,8 @@ class Server(Meter):
         self.connection.request(method, path, body.encode(), headers)
         response = self.connection.getresponse()
         answer = response.read()
+        if self.is_timing:
+            time.sleep(SETTLING_S)
         if response.status >= http.client.MULTIPLE_CHOICES:
             return self.refuse(name, answer)
         self.cpu_us[name].append(self.total_cpu_us() - before_us)
@@ -145,8 +155,22 @@ class Server(Meter):
 class Emulator(Server):
     """An emulator on the real clock. What it refuses is not measured."""
 
+    def __init__(self, address: str, pids: list[int]) -> None:
+        """Find out which services it has. Without that, its page of health would count as the response to any GET."""
+        super().__init__(address, pids)
+        self.lacking: set[str] = set()
+        if self.s3("CreateBucket", "PUT /probe") is REFUSED:
+            self.lacking.add("s3")
+        if self.backup("CreateBackupVault", BackupVaultName="probe") is REFUSED:
+            self.lacking.add("backup")
+
+    def send(self, name: str, request: str, body: str, service: str, headers: dict[str, str]) -> str:
+        """See `Server`."""
+        return REFUSED if service in self.lacking else super().send(name, request, body, service, headers)
+
     def refuse(self, name: str, answer: bytes) -> Refused:
-        """Go on."""
+        """Go on, with a new connection: some close theirs if they have not read the body."""
+        self.connection.close()
         return REFUSED
 
     def wait(self, seconds: int, name: str = "the clock") -> float:

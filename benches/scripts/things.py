@@ -12,6 +12,8 @@ class Thing(NamedTuple):
     """Something of which a service can hold many."""
 
     few: int
+    # The request without which a service cannot have it.
+    needs: str
     add: Callable[[Meter, int], object]
     # The requests whose job is proportional to it.
     touched_by: tuple[str, ...] = ()
@@ -67,6 +69,26 @@ def add_recovery_point(server: Meter, _number: int) -> None:
     server.wait(600)
 
 
+def add_backup(server: Meter, _number: int) -> None:
+    """Add a backup."""
+    server.dynamodb("CreateBackup", TableName=TABLE, BackupName="one")
+
+
+def add_object(server: Meter, number: int) -> None:
+    """Add an object."""
+    server.s3("PutObject", f"PUT /{BUCKET}/logs/{number}", "x")
+
+
+def add_bucket(server: Meter, number: int) -> None:
+    """Add a bucket."""
+    server.s3("CreateBucket", f"PUT /bucket-{number}")
+
+
+def add_vault(server: Meter, number: int) -> None:
+    """Add a vault."""
+    server.backup("CreateBackupVault", BackupVaultName=f"vault-{number}")
+
+
 def add_plan(server: Meter, number: int) -> None:
     """Add a backup plan."""
     server.backup("CreateBackupPlan", BackupPlan=named_plan(f"plan-{number}"))
@@ -80,17 +102,17 @@ COPYING = (
     "DeleteTable of a copy",
 )
 THINGS = {
-    "items": Thing(40, add_items, COPYING),
-    "versions": Thing(200, lambda server, _: add_items(server, 0)),
-    "deleted-items": Thing(100, add_deleted_items),
-    "tables": Thing(250, add_table),
-    "backups": Thing(1000, lambda server, _: server.dynamodb("CreateBackup", TableName=TABLE, BackupName="one")),
-    "exports": Thing(200, add_export),
-    "imports": Thing(200, add_import),
-    "objects": Thing(1000, lambda server, number: server.s3("PutObject", f"PUT /{BUCKET}/logs/{number}", "x")),
-    "buckets": Thing(500, lambda server, number: server.s3("CreateBucket", f"PUT /bucket-{number}")),
-    "recovery-points": Thing(300, add_recovery_point),
-    "protected-tables": Thing(200, add_protected_table),
-    "vaults": Thing(300, lambda server, number: server.backup("CreateBackupVault", BackupVaultName=f"vault-{number}")),
-    "plans": Thing(30, add_plan),
+    "items": Thing(40, "BatchWriteItem", add_items, COPYING),
+    "versions": Thing(200, "UpdateContinuousBackups", lambda server, _: add_items(server, 0)),
+    "deleted-items": Thing(100, "UpdateContinuousBackups", add_deleted_items),
+    "tables": Thing(250, "CreateTable", add_table),
+    "backups": Thing(1000, "CreateBackup", add_backup),
+    "exports": Thing(200, "ExportTableToPointInTime", add_export),
+    "imports": Thing(200, "ImportTable", add_import),
+    "objects": Thing(1000, "S3 PutObject", add_object),
+    "buckets": Thing(500, "S3 CreateBucket", add_bucket),
+    "recovery-points": Thing(300, "AWS Backup StartBackupJob", add_recovery_point),
+    "protected-tables": Thing(200, "AWS Backup StartBackupJob", add_protected_table),
+    "vaults": Thing(300, "AWS Backup CreateBackupVault", add_vault),
+    "plans": Thing(30, "AWS Backup CreateBackupPlan", add_plan),
 }

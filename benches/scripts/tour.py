@@ -4,7 +4,7 @@ import json
 import re
 from typing import Any
 
-from meter import REFUSED, ROOT, ROUTES, Meter
+from meter import REFUSED, ROOT, ROUTES, Emulator, Meter
 from server import definition
 
 TABLE = "orders"
@@ -16,6 +16,7 @@ ROLE = f"arn:aws:iam::{ACCOUNT}:role/backup"
 RECOVERY = {"PointInTimeRecoveryEnabled": True}
 EXPIRY = {"Enabled": True, "AttributeName": "expires"}
 HOUR_S = 3600
+EXPORTS = f"GET /{BUCKET}?prefix=exports/"
 STREAM_ARN = f"arn:aws:kinesis:us-east-1:{ACCOUNT}:stream/changes"
 TAGS = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"
 ENABLED = "<Status>Enabled</Status>"
@@ -171,6 +172,9 @@ def tables(server: Meter, name: str) -> None:
 def delete_copy(server: Meter, name: str, request: str) -> None:
     """Wait until a request has filled its table, and delete that."""
     server.finish(request)
+    # A service may put the copying off until the table is first used.
+    server.dynamodb("GetItem of a copy", TableName=name, Key=key("a"))
+    server.count_towards(request, "GetItem of a copy")
     server.dynamodb("DeleteTable of a copy", TableName=name)
     server.wait(60)
 
@@ -204,6 +208,11 @@ def transfers(server: Meter, name: str) -> None:
     increment = {"ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": {"ExportFromTime": from_s}}
     server.dynamodb("ExportTableToPointInTime of a period", **target, **increment)
     server.finish("ExportTableToPointInTime of a period")
+    if isinstance(server, Emulator) and ".gz<" not in server.s3("ListObjects of exports", EXPORTS):
+        # An export that writes nothing is not the same job.
+        for request in ["ExportTableToPointInTime", "ExportTableToPointInTime of a period"]:
+            server.cpu_us.pop(request, None)
+    server.cpu_us.pop("S3 ListObjects of exports", None)
     server.dynamodb("DescribeExport", ExportArn=arn)
     server.dynamodb("ListExports", MaxResults=1)
     server.dynamodb("ListExports of a table", MaxResults=1, TableArn=TABLE_ARN)

@@ -7,6 +7,7 @@ use std::error::Error;
 use std::io::{Write as _, stdin, stdout};
 use std::time::Duration;
 
+use lookback_allocator as _;
 use lookback_benches::process_cpu_ns;
 use lookback_client::{Identities, Request, Target};
 use lookback_in_process::model::Model;
@@ -27,7 +28,7 @@ async fn act(model: &Model, words: &[&str]) -> Result<String, Box<dyn Error>> {
                 ..Request::of("", &json!({}))
             };
             let answer = model.call(&request).await?;
-            let (is_ok, text) = (answer.is_ok(), String::from_utf8(answer.body)?);
+            let (is_ok, text) = (answer.status == 200, String::from_utf8(answer.body)?);
             return if is_ok { Ok(text) } else { Err(text.into()) };
         }
         ["wait", seconds] => {

@@ -153,7 +153,8 @@ impl From<Exceeded> for std::io::Error {
 
 /// The offset of the first bracket of a JSON text that exceeds [`NESTING`], if there is one.
 pub fn too_deep_at(json: &[u8]) -> Option<usize> {
-    if json.len() <= NESTING.max {
+    // Counting brackets is several times as fast as following strings, and settles most lines of a history.
+    if json.iter().filter(|it| matches!(it, b'[' | b'{')).count() <= NESTING.max {
         return None;
     }
     let (mut level, mut is_in_string, mut is_escaped) = (0_usize, false, false);

@@ -46,7 +46,7 @@ impl Serialize for AttributeMap<'_> {
 /// bytes.
 pub fn write_item(item: &Attributes, out: &mut Vec<u8>) {
     // Writing strings to memory does not fail.
-    let _ = serde_json::to_writer(out, &AttributeMap(item));
+    let _ = sonic_rs::to_writer(out, &AttributeMap(item));
 }
 
 /// A number as a string (WIRE-005).

@@ -188,7 +188,7 @@ fn input_shape(operation: &str) -> Result<&'static Shape, ServiceError> {
 
 fn write_json(value: &impl Serialize, out: &mut Vec<u8>) {
     // Serialising strings, numbers and items to memory cannot fail.
-    let written = serde_json::to_writer(out, value);
+    let written = sonic_rs::to_writer(out, value);
     debug_assert!(written.is_ok(), "{written:?}");
 }
 

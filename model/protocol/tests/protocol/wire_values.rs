@@ -134,3 +134,23 @@ fn the_first_invalid_attribute_in_name_order_is_reported() {
         "One or more parameter values were invalid: An string set  may not be empty"
     );
 }
+
+/// The writer handles a string in blocks of up to 64 bytes.
+#[test]
+fn a_character_is_escaped_as_serde_json_does_at_every_position() {
+    let characters = [
+        '"', '\\', '/', '\0', '\n', '\u{1f}', '\u{7f}', 'é', '\u{2028}', '😀',
+    ];
+    for character in characters {
+        for (before, after) in (0..70).flat_map(|it| [(it, 0), (it, 1), (it, 70 - it)]) {
+            let text = format!("{}{character}{}", "a".repeat(before), "b".repeat(after));
+            let mut written = Vec::new();
+            lookback_protocol::wire::write_item(
+                &crate::item(&[(&text, crate::s(&text))]),
+                &mut written,
+            );
+            let expected = serde_json::json!({ &text: { "S": text } }).to_string();
+            assert_eq!(String::from_utf8(written).unwrap(), expected);
+        }
+    }
+}

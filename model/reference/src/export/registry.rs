@@ -16,7 +16,7 @@ type ExportTokens = ClientTokens<ExportTableToPointInTimeInput, String, { 8 * 3_
 /// The exports of one account in one region.
 #[derive(Debug, Default)]
 pub(crate) struct Exports {
-    by_arn: BTreeMap<String, Export>,
+    by_arn: BTreeMap<String, Box<Export>>,
     /// Each export's expiry time in microseconds, and its ARN.
     expiries: BTreeSet<(i64, String)>,
     pub tokens: ExportTokens,
@@ -53,15 +53,15 @@ impl Exports {
     pub fn add(&mut self, export: Export) {
         self.expiries
             .insert((export.expires_us(), export.arn.clone()));
-        self.by_arn.insert(export.arn.clone(), export);
+        self.by_arn.insert(export.arn.clone(), Box::new(export));
     }
 
     pub fn get(&self, arn: &str) -> Option<&Export> {
-        self.by_arn.get(arn)
+        Some(self.by_arn.get(arn)?)
     }
 
     pub fn get_mut(&mut self, arn: &str) -> Option<&mut Export> {
-        self.by_arn.get_mut(arn)
+        Some(self.by_arn.get_mut(arn)?)
     }
 
     /// The number of running exports (RATE-008).
@@ -91,7 +91,7 @@ impl Exports {
         };
         descending
             .take_while(move |(arn, _)| belongs_to_table(arn))
-            .map(|(_, export)| export)
+            .map(|(_, export)| &**export)
     }
 
     /// Drops expired tokens, and removes and returns expired exports.
@@ -99,7 +99,7 @@ impl Exports {
         self.tokens.remove_expired(now_us);
         let mut expired = Vec::new();
         while let Some(arn) = pop_due(&mut self.expiries, now_us) {
-            expired.extend(self.by_arn.remove(&arn));
+            expired.extend(self.by_arn.remove(&arn).map(|it| *it));
         }
         expired
     }

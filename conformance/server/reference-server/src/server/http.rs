@@ -181,7 +181,7 @@ async fn route(state: &State, request: Request) -> Result<Response, ConnectionDr
     if (state.session.is_some() || reply.fault.is_some())
         && !parts.uri.path().starts_with(control::PREFIX)
     {
-        let target = parts.headers.get("x-amz-target");
+        let target = parts.headers.get(operation::TARGET_HEADER);
         let name = operation::name(target.and_then(|it| it.to_str().ok()));
         state.deliver(name, &reply).await?;
     }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Bytes;
+use axum::http::HeaderName;
 use lookback_faults::{Extent, Fault};
 use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
 use lookback_reference::{Answer, Caller};
@@ -21,6 +22,8 @@ use super::clock::ClockKind;
 use super::dependencies::Dependencies;
 use super::scheduler::{Model, Scheduler};
 
+/// The header that names the operation.
+pub(super) const TARGET_HEADER: HeaderName = HeaderName::from_static("x-amz-target");
 /// The longest wait of a `Describe*` call on the real clock. It covers the model's default delays.
 const DESCRIBE_WAIT_US_MAX: i64 = 2 * SECOND_US;
 /// How far the automatic clock advances after a throttled call.

@@ -4,6 +4,7 @@
 
 use axum::body::Body;
 use axum::http::StatusCode;
+use axum::http::header::AsHeaderName;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 
@@ -17,13 +18,13 @@ const BODY_BYTES_MAX: usize = 1024 * 1024;
 /// Service and operation names are truncated to this length in the error message.
 const NAME_CHARS_MAX: usize = 200;
 
-fn header_text<'a>(parts: &'a Parts, name: &str) -> Option<&'a str> {
+fn header_text(parts: &Parts, name: impl AsHeaderName) -> Option<&str> {
     parts.headers.get(name)?.to_str().ok()
 }
 
 /// The service that a request is signed for, unless it is DynamoDB or STS.
 pub fn service(parts: &Parts) -> Option<String> {
-    let target = header_text(parts, "x-amz-target");
+    let target = header_text(parts, operation::TARGET_HEADER);
     if target.is_some_and(|target| target.starts_with("DynamoDB"))
         || parts.uri.path().starts_with(control::PREFIX)
     {
@@ -60,7 +61,7 @@ pub async fn reject(service: &str, parts: &Parts, body: Body) -> Response {
         );
     }
     let path = parts.uri.path();
-    let target = header_text(parts, "x-amz-target");
+    let target = header_text(parts, operation::TARGET_HEADER);
     let status = StatusCode::BAD_REQUEST;
     if let Some(protocol @ "rpc-v2-cbor") = header_text(parts, "smithy-protocol") {
         let text = message(service, path.rsplit('/').next().unwrap_or_default());

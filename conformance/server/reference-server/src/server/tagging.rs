@@ -46,7 +46,7 @@ struct TagFilter {
 
 /// The caller, if the request is a GetResources.
 pub fn caller(parts: &Parts) -> Option<Caller> {
-    if parts.headers.get("x-amz-target")? != TARGET {
+    if parts.headers.get(super::operation::TARGET_HEADER)? != TARGET {
         return None;
     }
     signing_caller(parts)

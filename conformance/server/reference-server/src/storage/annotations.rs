@@ -13,7 +13,7 @@ use object_store::ObjectMeta;
 use object_store::path::Path;
 
 /// What an annotation says.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// The ETag, without quotes. If an object has none, its ETag is the MD5 of its content.
     Etag,
@@ -48,13 +48,18 @@ impl Kind {
     }
 }
 
-/// An object's annotation of each kind, with the [`digest`] of the version to which it applies.
-type Entry = [Option<(u64, Box<str>)>; Kind::ALL.len()];
+#[derive(Debug)]
+struct Annotation {
+    kind: Kind,
+    /// The [`digest`] of the version to which it applies.
+    version: u64,
+    text: Box<str>,
+}
 
 /// The annotations of all objects.
 #[derive(Debug)]
 pub struct Annotations {
-    cache: Mutex<BTreeMap<Path, Entry>>,
+    cache: Mutex<BTreeMap<Path, Vec<Annotation>>>,
     /// The folder in which annotations are saved, or `None` to keep them only in memory.
     root: Option<PathBuf>,
 }
@@ -82,7 +87,7 @@ impl Annotations {
         }
     }
 
-    fn cache(&self) -> MutexGuard<'_, BTreeMap<Path, Entry>> {
+    fn cache(&self) -> MutexGuard<'_, BTreeMap<Path, Vec<Annotation>>> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -105,10 +110,10 @@ impl Annotations {
     /// The annotation of this version, if it is known.
     pub fn get(&self, kind: Kind, meta: &ObjectMeta) -> Option<String> {
         let version = version(meta);
-        if let Some(entry) = self.cache().get(&meta.location)
-            && let Some(Some((stored_digest, text))) = entry.get(kind as usize)
+        if let Some(all) = self.cache().get(&meta.location)
+            && let Some(cached) = all.iter().find(|it| it.kind == kind)
         {
-            return (*stored_digest == digest(&version)).then(|| text.to_string());
+            return (cached.version == digest(&version)).then(|| cached.text.to_string());
         }
         self.files(kind, &meta.location)
             .into_iter()
@@ -134,10 +139,15 @@ impl Annotations {
             }
         }
         let mut cache = self.cache();
-        let entry = cache.entry(meta.location.clone()).or_default();
-        if let Some(slot) = entry.get_mut(kind as usize) {
-            *slot = Some((digest(&version), text.into()));
-        }
+        let all = cache.entry(meta.location.clone()).or_default();
+        all.retain(|it| it.kind != kind);
+        // A small object is smaller than spare room here would be.
+        all.reserve_exact(1);
+        all.push(Annotation {
+            kind,
+            version: digest(&version),
+            text: text.as_str().into(),
+        });
     }
 
     /// Removes one annotation of an object.
@@ -146,9 +156,8 @@ impl Annotations {
             // A leftover file is harmless: it matches no later version.
             let _ = fs::remove_file(file);
         }
-        let mut cache = self.cache();
-        if let Some(slot) = cache.get_mut(path).and_then(|it| it.get_mut(kind as usize)) {
-            *slot = None;
+        if let Some(all) = self.cache().get_mut(path) {
+            all.retain(|it| it.kind != kind);
         }
     }
 

@@ -232,6 +232,12 @@ fn each_listing_of_points_keeps_to_its_vault_and_table() {
     );
     assert_eq!(
         list("ListProtectedResources", json!({}), last),
-        [of_other_table, in_other_vault]
+        [&*of_other_table, &in_other_vault]
     );
+
+    // A table has the place of its oldest point that is left.
+    aws.backup_ok("DeleteRecoveryPoint", in_main(&first));
+    aws.advance_s(DAY_S);
+    let pages = aws.pages("ListProtectedResources", json!({"MaxResults": 1}), last);
+    assert_eq!(pages.concat(), [in_other_vault, of_other_table]);
 }

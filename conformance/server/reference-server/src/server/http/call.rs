@@ -12,11 +12,9 @@ use super::reply::Reply;
 use super::{BODY_BYTES_MAX, State};
 use crate::server::body::{ReadError, read};
 use crate::server::compressed::{self, DecompressError};
-use crate::server::operation::{self, OperationRequest};
+use crate::server::operation::{self, OperationRequest, TARGET_HEADER};
 use crate::server::s3_api::request::{Signer, credential};
 use crate::server::{endpoints, sts};
-
-const TARGET_HEADER: HeaderName = HeaderName::from_static("x-amz-target");
 
 /// Sent by clients that move the clock themselves: `Describe*` returns the current status without waiting.
 const NO_WAIT_HEADER: HeaderName = HeaderName::from_static("x-lookback-at-once");

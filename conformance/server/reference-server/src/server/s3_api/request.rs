@@ -10,8 +10,8 @@ use s3s::Body;
 use super::chunked;
 use super::digests::Trailers;
 use crate::server::control;
+use crate::server::operation::TARGET_HEADER;
 
-const TARGET_HEADER: HeaderName = HeaderName::from_static("x-amz-target");
 const DECODED_LENGTH: HeaderName = HeaderName::from_static("x-amz-decoded-content-length");
 const CONTENT_SHA256: HeaderName = HeaderName::from_static("x-amz-content-sha256");
 

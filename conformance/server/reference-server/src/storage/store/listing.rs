@@ -11,17 +11,17 @@ use super::{ObjectInfo, Store, StoreError};
 /// The keys of each bucket, for a store that nothing else writes to. A key is added after its object, and removed before it. Whatever
 /// the order of concurrent requests, no object is therefore left without its key.
 #[derive(Debug, Default)]
-pub(super) struct KeyIndex(Mutex<BTreeMap<String, BTreeSet<String>>>);
+pub(super) struct KeyIndex(Mutex<BTreeMap<String, BTreeSet<Box<str>>>>);
 
 impl KeyIndex {
-    fn buckets(&self) -> MutexGuard<'_, BTreeMap<String, BTreeSet<String>>> {
+    fn buckets(&self) -> MutexGuard<'_, BTreeMap<String, BTreeSet<Box<str>>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn insert(&self, bucket: &str, key: &str) {
         let mut buckets = self.buckets();
         let keys = buckets.entry(bucket.to_owned()).or_default();
-        keys.insert(key.to_owned());
+        keys.insert(key.into());
     }
 
     pub fn remove(&self, bucket: &str, key: &str) {
@@ -39,7 +39,7 @@ impl KeyIndex {
         let mut keys = buckets
             .get(bucket)?
             .range::<str, _>((from, Bound::Unbounded));
-        keys.next().cloned()
+        keys.next().map(|key| key.to_string())
     }
 }
 
