@@ -21,6 +21,7 @@ from meter import Meter
 from things import THINGS, Thing
 from tour import prepare, served, tour
 
+PEERS = ["dynalite", "dynoxide", "ministack", "moto", "roto"]
 FACTOR = 10
 TOURS, EMULATOR_TOURS = 9, 3
 # Caches and noise make a request up to this much slower on a larger server.
@@ -86,7 +87,7 @@ def leads(ours: Figures, theirs: Figures) -> Iterator[str]:
 def sizes(few: Figures, many: Figures) -> str:
     """How many things a service has held, and the memory of one."""
     each_bytes = many.added_bytes / max(1, many.things - few.things)
-    return f"{few.things} and {many.things} times: {each_bytes:.0f} bytes each"
+    return f"n = {few.things} and {many.things}: {each_bytes:.0f} bytes for one more"
 
 
 def report(heading: str, gaps: list[str]) -> bool:
@@ -104,7 +105,9 @@ def report_thing(options: argparse.Namespace, name: str) -> bool:
         sys.exit(f"tour.py has to call {', '.join(sorted(untimed))}")
     interfaces = {"over HTTP": over_http, "in process": measure(meter.in_process(options.in_process), thing)}
     for interface, (few, many) in interfaces.items():
-        is_flagged |= report(f"{name} {interface}, {sizes(few, many)}", list(growth_gaps(thing, few, many)))
+        few_us, many_us = (statistics.median(it.cpu_us.values()) for it in [few, many])
+        heading = f"{name} {interface}, {sizes(few, many)}; the median request takes {few_us:.0f} and {many_us:.0f} µs"
+        is_flagged |= report(heading, list(growth_gaps(thing, few, many)))
     for peer in options.peer:
         if not (figures := measure(meter.emulator(peer), thing)):
             print(f"{name} on {peer}: not offered")
@@ -141,14 +144,19 @@ def main() -> None:
     parser.add_argument("names", nargs="*", help=f"some of: {', '.join([*THINGS, *COMMANDS])}")
     parser.add_argument("--program", default="target/release/lookback")
     parser.add_argument("--in-process", default="target/release/in_process", help="that program of lookback-benches")
-    parser.add_argument("--peer", action="append", default=[], help="an emulator to compare with; may be repeated")
+    parser.add_argument("--peer", action="append", default=[], choices=PEERS, help="compare requests with this one")
     options = parser.parse_args()
     if unknown := set(options.names) - {*THINGS, *COMMANDS}:
         parser.error(f"there is no thing or command {', '.join(sorted(unknown))}")
+    has_things = not options.names or THINGS.keys() & options.names
+    for program in [options.program, *([options.in_process] if has_things else [])]:
+        if not Path(program).is_file():
+            parser.error(f"build {program} first, as docs/CONTRIBUTING.md says")
     flags = [report_thing(options, name) for name in options.names or THINGS if name in THINGS]
     with tempfile.TemporaryDirectory() as folder:
         workshop = Workshop(str(Path(options.program).resolve()), Path(folder))
         flags += [report_command(workshop, it, COMMANDS[it]) for it in options.names or COMMANDS if it in COMMANDS]
+    print(f"{sum(flags)} of {len(flags)} things and commands are flagged")
     sys.exit(any(flags))
 
 

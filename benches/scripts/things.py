@@ -101,6 +101,7 @@ COPYING = (
     "ExportTableToPointInTime",
     "DeleteTable of a copy",
 )
+# Of items and versions, n counts batches of 25.
 THINGS = {
     "items": Thing(40, "BatchWriteItem", add_items, COPYING),
     "versions": Thing(200, "UpdateContinuousBackups", lambda server, _: add_items(server, 0)),

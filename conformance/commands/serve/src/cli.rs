@@ -45,7 +45,7 @@ impl ThrottlingMode {
 const AFTER_HELP: &str = "\
 Everything is in memory, and gone when the server stops; only buckets under --s3 file:DIR stay. With point-in-time recovery \
 on, overwritten and deleted items are kept for the table's recovery period, 35 days of the server's clock: about 1.3 KB \
-for each overwritten item of 1 KB. --history-hours keeps less.
+for each overwritten item of 1 KB, and 70 bytes more for each attribute. An update shares the values that it leaves alone. --history-hours keeps less.
 
   GET /_lookback/health          200 when the server is ready
   GET, POST /_lookback/clock     shows and moves the clock: {\"advance_s\": 3600}

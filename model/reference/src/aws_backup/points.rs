@@ -27,41 +27,54 @@ fn groups_of(point: &Point) -> [Group; 3] {
 struct Index {
     /// No group is empty.
     groups: BTreeMap<Group, BTreeSet<Creation>>,
-    /// For each vault, and for all, the oldest point of each table.
-    oldest: BTreeSet<(Option<String>, Creation)>,
     /// The points that are deleted, but that listings still show.
     deleted: BTreeSet<Creation>,
 }
 
 impl Index {
     fn insert(&mut self, point: &Point) {
-        self.change_groups(point, |members| members.insert(point.creation()));
+        for group in groups_of(point) {
+            let members = self.groups.entry(group).or_default();
+            members.insert(point.creation());
+        }
         if point.content.is_none() {
             self.deleted.insert(point.creation());
         }
     }
 
     fn remove(&mut self, point: &Point) {
-        self.change_groups(point, |members| members.remove(&point.creation()));
-        self.deleted.remove(&point.creation());
-    }
-
-    fn change_groups(&mut self, point: &Point, change: impl Fn(&mut BTreeSet<Creation>) -> bool) {
         for group in groups_of(point) {
-            let members = self.groups.entry(group.clone()).or_default();
-            let before = members.first().copied();
-            change(members);
-            let after = members.first().copied();
-            if after.is_none() {
+            if let Some(members) = self.groups.get_mut(&group)
+                && members.remove(&point.creation())
+                && members.is_empty()
+            {
                 self.groups.remove(&group);
             }
-            if let (vault, Some(_table)) = group
-                && before != after
-            {
-                if let Some(before) = before {
-                    self.oldest.remove(&(vault.clone(), before));
-                }
-                self.oldest.extend(after.map(|it| (vault, it)));
+        }
+        self.deleted.remove(&point.creation());
+    }
+}
+
+/// The order in which the tables of each vault, and of all, are listed. A table has the place of its first point for as long as
+/// it has any, so that no backup or deletion between two pages moves it.
+#[derive(Debug, Default)]
+struct Places {
+    of_groups: BTreeMap<Group, Creation>,
+    table_arns: BTreeMap<(Option<String>, Creation), String>,
+}
+
+impl Places {
+    /// Follows a change of a point's groups.
+    fn update(&mut self, point: &Point, index: &Index) {
+        for group in groups_of(point) {
+            let (vault, Some(table_arn)) = group.clone() else {
+                continue;
+            };
+            if index.groups.contains_key(&group) {
+                let place = *self.of_groups.entry(group).or_insert(point.creation());
+                self.table_arns.insert((vault, place), table_arn);
+            } else if let Some(place) = self.of_groups.remove(&group) {
+                self.table_arns.remove(&(vault, place));
             }
         }
     }
@@ -71,11 +84,14 @@ impl Index {
 pub(super) struct Points {
     all: Registry<Point>,
     index: Index,
+    places: Places,
 }
 
 impl Points {
     pub fn insert(&mut self, point: Point) {
-        self.index.insert(self.all.insert(point));
+        let point = self.all.insert(point);
+        self.index.insert(point);
+        self.places.update(point, &self.index);
     }
 
     /// Takes the content of a point that is not deleted yet.
@@ -89,6 +105,7 @@ impl Points {
     pub fn unlist(&mut self, arn: &str) {
         if let Some(point) = self.all.remove(arn) {
             self.index.remove(&point);
+            self.places.update(&point, &self.index);
         }
     }
 
@@ -131,26 +148,30 @@ impl Points {
         points.filter(move |(_, it)| it.listed_us <= now_us).rev()
     }
 
-    /// The oldest point of each table in this vault, or in any, as far as it was created up to `end`. The newest comes first.
-    pub fn oldest_of_tables(
+    /// The places up to `end` and the ARNs of the tables that have a point in this vault, or in any. The newest comes first.
+    pub fn tables(
         &self,
         vault: Option<&str>,
         end: Bound<Creation>,
-    ) -> impl Iterator<Item = (Creation, &Point)> {
-        let place = |creation| (vault.map(str::to_owned), creation);
+    ) -> impl Iterator<Item = (Creation, &str)> {
+        let key = |place| (vault.map(str::to_owned), place);
         let end = match end {
             Bound::Unbounded => Bound::Included((i64::MAX, u64::MAX)),
             end => end,
         };
-        let range = (Bound::Included(place((i64::MIN, 0))), end.map(place));
-        let oldest = self.index.oldest.range(range).rev();
-        oldest.filter_map(|(_, it)| Some((*it, self.all.created(it)?)))
+        let range = (Bound::Included(key((i64::MIN, 0))), end.map(key));
+        let tables = self.places.table_arns.range(range).rev();
+        tables.map(|((_, place), arn)| (*place, arn.as_str()))
     }
 
     /// Whether the indexes match the points.
     pub fn is_consistent(&self) -> bool {
         let mut expected = Index::default();
         self.values().for_each(|it| expected.insert(it));
-        self.all.is_consistent() && self.index == expected
+        let of_tables = expected.groups.keys().filter(|(_, table)| table.is_some());
+        self.all.is_consistent()
+            && self.index == expected
+            && self.places.of_groups.keys().eq(of_tables)
+            && self.places.table_arns.len() == self.places.of_groups.len()
     }
 }

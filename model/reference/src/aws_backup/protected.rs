@@ -37,13 +37,12 @@ pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) ->
 fn page(service: &mut Service, call: &Call<'_>, input: &Input, vault: Option<&str>) -> Reply {
     let page = Page::new(service, input, "Results")?;
     let points = &service.aws_backup.of(call.caller).points;
-    // A table has the place of its oldest point, so that a backup between two pages does not move it.
-    let tables = points.oldest_of_tables(vault, page.start());
-    let tables = tables.filter_map(|(place, oldest)| {
-        let group = (vault, Some(&*oldest.origin.table_arn));
-        let (_, newest) = points.listed(group, Unbounded, call.now_us).next()?;
-        Some((place, newest))
-    });
+    let tables = points
+        .tables(vault, page.start())
+        .filter_map(|(place, arn)| {
+            let mut listed = points.listed((vault, Some(arn)), Unbounded, call.now_us);
+            Some((place, listed.next()?.1))
+        });
     Ok(page.of(tables, |it| entry(it, call)))
 }
 

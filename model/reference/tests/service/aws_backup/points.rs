@@ -235,9 +235,13 @@ fn each_listing_of_points_keeps_to_its_vault_and_table() {
         [&*of_other_table, &in_other_vault]
     );
 
-    // A table has the place of its oldest point that is left.
+    // A table is not skipped if its oldest point goes between two pages.
+    let page = aws.backup_ok("ListProtectedResources", json!({"MaxResults": 1}));
     aws.backup_ok("DeleteRecoveryPoint", in_main(&first));
     aws.advance_s(DAY_S);
-    let pages = aws.pages("ListProtectedResources", json!({"MaxResults": 1}), last);
-    assert_eq!(pages.concat(), [in_other_vault, of_other_table]);
+    let rest = aws.backup_ok(
+        "ListProtectedResources",
+        json!({"NextToken": page["NextToken"]}),
+    );
+    assert_eq!(rest["Results"][0][last], in_other_vault);
 }
