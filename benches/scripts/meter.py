@@ -261,7 +261,9 @@ def emulator(name: str) -> Iterator[Meter]:
     command = check_output([ROOT / "conformance/peers/peer", "command", name], text=True)
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
-    command, environment = command.replace("{port}", str(port)), {**os.environ, **ENVIRONMENT}
+    command = command.replace("{port}", str(port))
+    # The others take the account of the tour's ARNs from the access key.
+    environment = {**os.environ, **ENVIRONMENT, "MOTO_ACCOUNT_ID": "111122223333"}
     with Popen(command, shell=True, stdout=DEVNULL, stderr=DEVNULL, env=environment, start_new_session=True) as process:
         try:
             deadline = time.monotonic() + START_S_MAX
