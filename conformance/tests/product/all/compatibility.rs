@@ -23,9 +23,9 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 /// The folder of each release, from the first to the last.
-const RELEASES: [&str; 12] = [
+const RELEASES: [&str; 13] = [
     "", "5d9ecff", "08a0cc1c", "07437955", "0be33f6e", "e48774f5", "8e939d80", "7483e81c",
-    "6df66ef4", "e1ceec2a", "1e8155b6", "be526b03",
+    "6df66ef4", "e1ceec2a", "1e8155b6", "be526b03", "dfaa9eaf",
 ];
 
 fn folder(release: &str) -> PathBuf {
@@ -107,7 +107,11 @@ fn open(folder: &Path, name: &str) -> Option<String> {
     let (path, corpus) = (folder.join(name), Source::Folder(folder.to_owned()));
     let lookback = |line: &str, statuses| lookback_in(folder, line, statuses);
     match name {
-        "expectations.json" | "moto.json" | "ministack.json" | "roto.json" => {
+        "expectations.json"
+        | "promises-expectations.json"
+        | "moto.json"
+        | "ministack.json"
+        | "roto.json" => {
             return Some(Expectations::read(&path).unwrap().unwrap().text());
         }
         "report.json" => {
@@ -150,7 +154,7 @@ fn open(folder: &Path, name: &str) -> Option<String> {
             return Some(text(&again));
         }
         "verdict.json" => return Some(lookback("history check history.jsonl --json", &[0, 1])),
-        "resume.json" | "resume-finished.json" => {
+        "resume.json" | "resume-finished.json" | "resume-of-a-loss.json" => {
             let state = StateFile::lock(&path).unwrap().read().unwrap().unwrap();
             assert_kept(&value(&path)["state"], &json!(state), name);
             // No case of the run is left in this catalogue.
@@ -197,10 +201,10 @@ fn open(folder: &Path, name: &str) -> Option<String> {
             };
             lookback("history check history.jsonl", statuses);
         }
-        "recording.jsonl" => {
+        "recording.jsonl" | "recording-of-a-loss.jsonl" => {
             let has_failures = text(&path).contains(r#""verdict":"fail""#);
-            let line = "check --replay recording.jsonl --verbose";
-            let output = lookback_in(folder, line, &[has_failures.into()]);
+            let line = format!("check --replay {name} --verbose");
+            let output = lookback_in(folder, &line, &[has_failures.into()]);
             assert!(
                 output.contains("differ from the recorded ones: 0"),
                 "{output}"
@@ -266,7 +270,7 @@ fn every_folder_is_that_of_a_release() {
 
 #[test]
 fn a_report_has_the_differences_of_its_recording() {
-    for release in ["0be33f6e", "be526b03"] {
+    for release in ["0be33f6e", "be526b03", "dfaa9eaf"] {
         let folder = unpacked(release);
         let lookback = |line, status| lookback_in(folder.path(), line, &[status]);
         lookback("check --replay recording.jsonl --json now.json", 1);

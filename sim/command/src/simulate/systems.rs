@@ -235,8 +235,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_plan_of_commit_be526b03_round_trips() {
-        let stored = include_str!("../../../../conformance/tests/compatibility/be526b03/plan.json");
-        assert_eq!(AnyPlan::from_json(stored).unwrap().to_json(), stored);
+    fn the_plans_of_earlier_releases_round_trip() {
+        for stored in [
+            include_str!("../../../../conformance/tests/compatibility/be526b03/plan.json"),
+            include_str!("../../../../conformance/tests/compatibility/dfaa9eaf/plan.json"),
+        ] {
+            assert_eq!(AnyPlan::from_json(stored).unwrap().to_json(), stored);
+        }
     }
 }

@@ -57,17 +57,16 @@ fn the_results_of_a_shard_of_commit_08a0cc1c_round_trip() {
 }
 
 #[test]
-fn the_results_of_commit_be526b03_round_trip() {
+fn the_results_of_earlier_releases_round_trip() {
     let folder = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../../conformance/tests/compatibility/be526b03"
+        "/../../conformance/tests/compatibility"
     );
-    let text = |name| std::fs::read_to_string(format!("{folder}/{name}.json")).unwrap();
-    for name in ["campaign", "campaign-reference", "campaign-shard"] {
-        assert_eq!(
-            ResultFile::from_json(&text(name)).unwrap().to_json(),
-            text(name)
-        );
+    for release in ["be526b03", "dfaa9eaf"] {
+        for name in ["campaign", "campaign-reference", "campaign-shard"] {
+            let text = std::fs::read_to_string(format!("{folder}/{release}/{name}.json")).unwrap();
+            assert_eq!(ResultFile::from_json(&text).unwrap().to_json(), text);
+        }
     }
 }
 

@@ -32,7 +32,7 @@ async fn with_orders(url: &str) -> Endpoint {
 /// The file's server is gone, so the plan is all that can be shown: it goes on with the file's copy.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_drill_is_resumed() {
-    for release in ["07437955", "0be33f6e", "be526b03"] {
+    for release in ["07437955", "0be33f6e", "be526b03", "dfaa9eaf"] {
         let folder = unpacked(release);
         let state = value(&folder.path().join("drill-resume.json"));
         let config = Config {
@@ -53,7 +53,7 @@ async fn a_drill_is_resumed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_folder_of_buckets_is_served_and_a_drill_reports_the_same_members() {
-    for release in ["08a0cc1c", "be526b03"] {
+    for release in ["08a0cc1c", "be526b03", "dfaa9eaf"] {
         let folder = unpacked(release);
         let s3 = format!("file:{}", folder.path().join("s3").display());
         let config = Config {

@@ -76,7 +76,12 @@ fn no_entry_of_any_release_hides_a_new_loss_or_is_erased_by_the_update_of_anothe
 
 #[test]
 fn a_recording_fails_in_the_ways_that_the_expectations_of_its_release_know() {
-    for (release, count) in [("0be33f6e", 2), ("e48774f5", 4), ("be526b03", 3)] {
+    for (release, count) in [
+        ("0be33f6e", 2),
+        ("e48774f5", 4),
+        ("be526b03", 3),
+        ("dfaa9eaf", 3),
+    ] {
         let line = "check --replay recording.jsonl --expectations expectations.json --strict";
         let output = lookback_in(unpacked(release).path(), line, &[0]);
         let expected = format!("{count} verdicts other than pass");

@@ -17,7 +17,7 @@ async fn the_responses_that_each_release_recorded_are_judged_again() {
     let copies = RELEASES.map(unpacked);
     let paths = copies.iter().map(|it| it.path().join("recording.jsonl"));
     let paths = Vec::from_iter(paths.filter(|it| it.exists()));
-    assert_eq!(paths.len(), 5);
+    assert_eq!(paths.len(), 6);
     for path in paths {
         let recording = Recording::open(&path).unwrap();
         let cases = Vec::from_iter(recording.case_ids().iter().map(|id| {
@@ -89,5 +89,23 @@ fn renamed_cases_keep_their_verdicts_in_the_files_of_an_earlier_release() {
             ["restore/earlier-answer-says-creating", "fail"],
         ];
         assert!(verdicts(&report).ends_with(&expected), "{name}: {report:#}");
+    }
+}
+
+#[test]
+fn a_stored_loss_still_fails() {
+    let folder = unpacked("dfaa9eaf");
+    let path = |name| folder.path().join(name);
+    let url = value(&path("resume-of-a-loss.json"))["state"]["about"]["endpoint"].take();
+    // A finished run contacts no service.
+    let resume = format!(
+        "--endpoint {} --resume resume-of-a-loss.json --case restore/all-items",
+        url.as_str().unwrap()
+    );
+    for options in ["--replay recording-of-a-loss.jsonl", &resume] {
+        let line = format!("check {options} --json now.json");
+        lookback_in(folder.path(), &line, &[1]);
+        let report = value(&path("now.json"));
+        assert_eq!(verdicts(&report), [["restore/all-items", "fail"]]);
     }
 }
