@@ -110,6 +110,7 @@ def on_report(line: str, status: int = 0) -> Callable[[Workshop, int], Usage]:
 
 def soak(workshop: Workshop, seconds: int) -> Usage:
     """Put the reference server under load, and keep the history."""
+    (workshop.folder / f"history-{seconds}.jsonl").unlink(missing_ok=True)
     return workshop.run(f"soak --seed 7 --seconds {seconds} --history history-{seconds}.jsonl")
 
 

@@ -44,8 +44,7 @@ use tracing::Level;
 pub fn main() -> ExitCode {
     lookback_command::on_large_stack(|| {
         let status = parse_and_run().unwrap_or_else(|error| report_usage_error(&error));
-        lookback_command::end_run();
-        status
+        lookback_command::end_run(status)
     })
 }
 
@@ -53,8 +52,8 @@ fn parse_and_run() -> Result<ExitCode, clap::Error> {
     let mut parser = Cli::parser();
     let words = Vec::from_iter(std::env::args_os().map(|it| it.to_string_lossy().into_owned()));
     let parsed = parser.try_get_matches_from_mut(std::env::args_os());
-    let begun = lookback_command::begin_run(&parser, parsed.as_ref());
     let mut matches = parsed.map_err(|error| remedy::with_remedy(error, &parser, &words))?;
+    let begun = lookback_command::begin_run(&parser, &matches);
     if let Err(error) =
         begun.and_then(|()| lookback_command::modes::check(modes::MODES, &parser, &matches))
     {

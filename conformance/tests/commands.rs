@@ -50,7 +50,7 @@ fn run(folder: &Path, line: &str, status: i32, text: &str) -> String {
 }
 
 #[test]
-fn without_a_command_the_help_is_printed_and_no_earlier_report_stays() {
+fn without_a_command_the_help_is_printed_and_no_file_is_deleted() {
     let folder = tempdir().unwrap();
     run(folder.path(), "", 2, "Main commands:");
     let report = folder.path().join("report.json");
@@ -61,7 +61,7 @@ fn without_a_command_the_help_is_printed_and_no_earlier_report_stays() {
         2,
         "`lookback check --json`",
     );
-    assert!(!report.exists());
+    assert!(report.exists());
 }
 
 #[test]

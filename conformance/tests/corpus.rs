@@ -142,6 +142,14 @@ fn expectation_files_are_canonical_and_list_existing_cases() {
             );
             assert_ne!(expected.verdict, Verdict::Pass, "{name}: {id}");
         }
+        // These files give the published scores. Only a run writes a verdict together with the checksum of its case.
+        for (id, recorded) in &file.ran {
+            let recorded = String::from(recorded.clone());
+            let is_pass = recorded.starts_with("pass") && !recorded.contains("00000000");
+            let is_explained =
+                file.expectations.contains_key(id) || recorded.starts_with("unspecified");
+            assert!(is_pass || is_explained, "{name}: {id} is {recorded}");
+        }
     }
 }
 

@@ -21,8 +21,12 @@ pub struct BaselineArgs {
 }
 
 impl BaselineArgs {
-    /// The command or the URL of the baseline, if there is one.
-    pub fn name(&self) -> Option<&str> {
+    /// What reports call the baseline, if there is one: its program or its URL.
+    pub fn name(&self) -> Option<String> {
+        self.value().map(lookback_command::service_name)
+    }
+
+    fn value(&self) -> Option<&str> {
         let name = self
             .baseline_cmd
             .as_ref()
@@ -38,7 +42,7 @@ impl BaselineArgs {
         };
         Some(format!(
             "{option} {}",
-            lookback_command::quote(self.name()?)
+            lookback_command::quote(self.value()?)
         ))
     }
 

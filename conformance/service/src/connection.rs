@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use lookback_client::clock::shared::ClockUse;
 use lookback_client::endpoint::Endpoint;
 use lookback_client::environment::Environment;
 use lookback_client::{ConnectOptions, Identities};
@@ -174,15 +175,26 @@ impl At {
             s3_endpoint: self.s3_endpoint.clone(),
             // With the environment's keys, the service may verify them and offer no second account or region.
             probe_identities: self.has_environment_keys,
+            clock_rules: Some(lookback_account::names::clock_rules(ClockUse::Test)),
+            ignores_clock: false,
         }
     }
 
     /// Connects to the service at `url`, which appears as `name` in reports.
     ///
     /// # Errors
-    /// No DynamoDB responds there, or an option is invalid.
-    pub async fn connect(&self, url: &str, name: &str) -> Result<Endpoint, CommandError> {
-        Ok(self.connect_options().connect(url, name).await?)
+    /// No DynamoDB responds there, an option is invalid, or its clock may not be used in this way.
+    pub async fn connect(
+        &self,
+        url: &str,
+        name: &str,
+        usage: ClockUse,
+    ) -> Result<Endpoint, CommandError> {
+        let options = ConnectOptions {
+            clock_rules: Some(lookback_account::names::clock_rules(usage)),
+            ..self.connect_options()
+        };
+        Ok(options.connect(url, name).await?)
     }
 }
 

@@ -5,11 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::FutureExt as _;
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt as _, StreamExt as _};
 use lookback_account::clean::{self, CleanupReport};
 use lookback_account::names::ResourceFilter;
 use lookback_cases::resume::ResumeStore;
 use lookback_cases::run::Options;
+use lookback_client::clock::shared::{self as shared_clock, cleaning_up};
 use lookback_client::ledger::{GuardedTarget, Ledger};
 use lookback_client::wait::Wait;
 use lookback_client::{RateLimitedTarget, Target};
@@ -324,18 +326,36 @@ impl Default for Completion {
 /// first signal. A second one ends everything at once; if that hits `work`, there is no result.
 ///
 /// `signals` must be as old as the listener that ends `work`, so that both count alike.
+///
+/// # Errors
+/// The [clock](shared_clock) of a service was stopped. That has ended `work`, whose results would say nothing about the service.
 pub async fn supervise<T>(
     runs: &[&OwnedRun],
     signals: Signals,
     work: impl Future<Output = T>,
-) -> (Option<T>, Completion) {
-    let (mut completion, mut result) = (Completion::default(), None);
+) -> Result<(Option<T>, Completion), CommandError> {
+    let (mut completion, mut result, mut why_stopped) = (Completion::default(), None, None);
     let is_working = AtomicBool::new(true);
     let whole = async {
-        result = Some(AssertUnwindSafe(Box::pin(work)).catch_unwind().await);
+        let urls = runs.iter().map(|it| it.target.describe().url.as_deref());
+        let mut stops = FuturesUnordered::from_iter(urls.clone().map(shared_clock::until_stopped));
+        tokio::select! {
+            biased;
+            Some(_) = stops.next() => {}
+            ended = AssertUnwindSafe(Box::pin(work)).catch_unwind() => result = Some(ended),
+        }
+        // A last reading, for work that has not asked the clock itself.
+        for run in runs.iter().filter(|it| it.target.describe().movable_clock) {
+            let _ = run.target.now().await;
+        }
+        why_stopped = urls.filter_map(shared_clock::why_stopped).next();
         is_working.store(false, Ordering::Relaxed);
         for run in runs {
-            run.clean_up(&mut completion).await;
+            cleaning_up(
+                run.target.describe().url.as_deref(),
+                run.clean_up(&mut completion),
+            )
+            .await;
         }
     };
     let abandon = async {
@@ -361,7 +381,7 @@ pub async fn supervise<T>(
         };
     }
     let result = result.map(|result| result.unwrap_or_else(|panic| resume_unwind(panic)));
-    (result, completion)
+    why_stopped.map_or(Ok((result, completion)), |why| Err(CommandError(why)))
 }
 
 /// Dropping the work waits for a started service that is stopping, which its supervisor sees to anyway.

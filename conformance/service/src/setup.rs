@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use lookback_account::shared_bucket::SharedBucket;
 use lookback_client::account::describe_account;
-use lookback_client::connect::{ConnectError, connect_paced};
+use lookback_client::connect::{ConnectError, ConnectOptions, connect_paced};
 use lookback_client::credentials::credentials;
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{Description, Need, RateLimitedTarget, Target};
@@ -105,7 +105,11 @@ impl TargetSetup {
             return Ok(Self::on_target(service));
         }
         if let Some(url) = &at.endpoint {
-            let endpoint = at.connect(url, named.name).await?.without(lacks);
+            let options = ConnectOptions {
+                ignores_clock: lacks.contains(&Need::MovableClock),
+                ..at.connect_options()
+            };
+            let endpoint = options.connect(url, named.name).await?.without(lacks);
             return Ok(Self::on_target(Arc::new(endpoint)));
         }
         let settings = named.model;

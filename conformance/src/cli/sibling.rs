@@ -21,25 +21,6 @@ const SILENT_BUILD_MAX: Duration = Duration::from_secs(2);
 /// # Errors
 /// The program is missing or does not start, or this is Windows.
 pub fn run() -> Result<u8, CommandError> {
-    forward().inspect_err(|_| delete_earlier_reports())
-}
-
-/// The program does this when it starts. Its absence matters more than a file that cannot be deleted.
-fn delete_earlier_reports() {
-    let file = |name| clap::Arg::new(name).long(name).value_name("FILE");
-    let files = clap::Arg::new("files")
-        .value_name("FILE")
-        .action(clap::ArgAction::Append);
-    let merge = clap::Command::new("merge").args([file("json"), files]);
-    let simulate = clap::Command::new("simulate").args(["json", "html", "plan"].map(file));
-    let program = clap::Command::new("lookback").subcommand(simulate.subcommand(merge));
-    drop(lookback_command::begin_run(
-        &program,
-        Ok(&clap::ArgMatches::default()),
-    ));
-}
-
-fn forward() -> Result<u8, CommandError> {
     if cfg!(windows) {
         return Err(CommandError(
             "`lookback simulate` needs madsim, which does not run on Windows; run it in WSL"

@@ -10,6 +10,7 @@ use args::SweepArgs;
 use lookback_account::clean::{CleanupReport, clean, dry_run};
 use lookback_account::names::{ResourceFilter, now_ms};
 use lookback_account::shared_bucket::SharedBucket;
+use lookback_client::clock::shared::ClockUse;
 use lookback_client::{RateLimitedTarget, Target};
 use lookback_command::{CommandError, EXIT_ERROR, print};
 use lookback_drill::sweep::Sweep;
@@ -131,7 +132,7 @@ async fn connect(args: &SweepArgs) -> Result<Arc<RateLimitedTarget>, CommandErro
         return Ok(setup::connect_to_aws(&whole_account, &args.at, []).await?.0);
     }
     let url = url.unwrap_or_default();
-    let endpoint = args.at.connect(url, "endpoint").await?;
+    let endpoint = args.at.connect(url, "endpoint", ClockUse::Wait).await?;
     let target: Arc<dyn Target> = Arc::new(endpoint);
     Ok(Arc::new(RateLimitedTarget::new(target)))
 }

@@ -54,9 +54,7 @@ fn two_servers_are_compared() {
     assert_eq!(workloads, ["PutItem", "PutItem, recovery on", backups]);
     let last_line = out.out.lines().last().unwrap();
     assert!(
-        ["as fast", "No difference shown", "not compared"]
-            .iter()
-            .any(|words| last_line.contains(words)),
+        workloads.iter().all(|it| last_line.contains(it)),
         "{last_line}"
     );
     for row in &report.rows[..2] {
@@ -183,7 +181,10 @@ fn a_gate_starts_two_builds_and_judges_each_operation() {
         "{}",
         out.out
     );
-    assert_eq!(bench(&["--report", &json]).out, out.out);
+    // The file has variables in the place of the commands.
+    let shown = bench(&["--report", &json]).out;
+    let (tables, conditions) = shown.split_once("Measured on").unwrap();
+    assert!(out.out.starts_with(tables) && conditions.contains("$START_CMD"));
 }
 
 #[test]

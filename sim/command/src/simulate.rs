@@ -52,13 +52,13 @@ enum Command {
 pub fn main() -> ExitCode {
     let mut parser = with_short_help(Cli::command());
     let parsed = parser.try_get_matches_from_mut(std::env::args_os());
-    let begun = lookback_command::begin_run(&parser, parsed.as_ref());
     let parsed =
         parsed.and_then(|matches| Cli::from_arg_matches(&matches).map(|cli| (cli, matches)));
     let (cli, matches) = match parsed {
         Ok(parsed) => parsed,
         Err(error) => return report_usage_error(&error),
     };
+    let begun = lookback_command::begin_run(&parser, &matches);
     if let Err(error) =
         begun.and_then(|()| lookback_command::modes::check(modes::MODES, &parser, &matches))
     {
@@ -79,11 +79,10 @@ pub fn main() -> ExitCode {
                 Some(ReportCommand::Merge(args)) => merge::run(args),
             }
         });
-    lookback_command::end_run();
-    match result {
+    lookback_command::end_run(match result {
         Ok(status) => ExitCode::from(status),
         Err(error) => report_error(&error),
-    }
+    })
 }
 
 /// The exit status if a run found a failure (a *finding*).
@@ -109,6 +108,7 @@ fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
         let plan_error = |why: String| CommandError(format!("--plan {}: {why}", path.display()));
         let text = lookback_command::read(path).map_err(|error| plan_error(error.to_string()))?;
         let plan = AnyPlan::from_json(&text).map_err(plan_error)?;
+        lookback_command::accept_options();
         return if args.meta {
             determinism::run(args, &[plan.seed()], determinism::Replay::Plan(path, &plan))
         } else {
@@ -127,6 +127,7 @@ fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
             "--trace and --html show one run: give --seed or --plan".to_owned(),
         ));
     }
+    lookback_command::accept_options();
     let folder = args.regressions.as_deref();
     let has_regression = folder.map_or(Ok(false), regressions::replay)?;
     let status = match args.seed {

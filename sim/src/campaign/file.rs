@@ -105,6 +105,7 @@ impl ResultFile {
             reached: campaign.reached,
             coverage: campaign.coverage,
             _warnings: IgnoredAny,
+            _generator: IgnoredAny,
         };
         // Serialising these types cannot fail.
         serde_json::to_string_pretty(&stored).unwrap_or_default() + "\n"
@@ -143,6 +144,9 @@ pub(super) struct Stored {
     /// The program adds them to a report, and repeats them when it reads one.
     #[serde(default, rename = "warnings", skip_serializing)]
     _warnings: IgnoredAny,
+    /// The mark that the program adds to a report.
+    #[serde(default, rename = "generator", skip_serializing)]
+    _generator: IgnoredAny,
 }
 
 impl From<Stored> for Campaign {

@@ -13,9 +13,10 @@ use comfy_table::{CellAlignment, Table, presets};
 use indicatif::{ProgressBar, ProgressStyle};
 use jiff::Timestamp;
 use lookback_cases::run::Options;
+use lookback_client::clock::shared::ClockUse;
 use lookback_client::ledger::Resource;
 use lookback_command::{
-    CommandError, INTERRUPTED, Signals, columns, listen, print, read, replace_section, write,
+    CommandError, INTERRUPTED, Signals, columns, listen, print, read, replace_section, write_report,
 };
 use lookback_gate::baseline::{Comparison, Files};
 use lookback_gate::causes;
@@ -70,7 +71,10 @@ async fn measure_and_report(args: &BenchArgs) -> Result<u8, CommandError> {
         ));
     }
     let (outcome, crashes) = match saved {
-        Some(outcome) => outcome,
+        Some(outcome) => {
+            lookback_command::accept_options();
+            outcome
+        }
         None => match run_benchmark(args).await? {
             Some(outcome) => outcome,
             None => return Ok(INTERRUPTED),
@@ -93,7 +97,9 @@ async fn measure_and_report(args: &BenchArgs) -> Result<u8, CommandError> {
     };
     let json = crashes.add_to_json(json);
     for (path, content) in [(&args.json, json), (&args.html, html)] {
-        path.iter().try_for_each(|path| write(path, &content))?;
+        if let Some(path) = path {
+            write_report(path, &content)?;
+        }
     }
     for path in &args.into {
         let Outcome::Figures(report) = &outcome else {
@@ -166,7 +172,11 @@ async fn run_benchmark(args: &BenchArgs) -> Result<Option<(Outcome, Incidents)>,
             ..At::default()
         };
         let endpoint = connection
-            .connect(&format!("http://{}", service.host()), &service.name)
+            .connect(
+                &format!("http://{}", service.host()),
+                &service.name,
+                ClockUse::Measure,
+            )
             .await?;
         // The load has a client of its own, so only the listings show what an interrupted comparison has created.
         owned.push(OwnedRun::on_endpoint(Arc::new(endpoint), &prefix, &connection).searching());
@@ -189,7 +199,7 @@ async fn run_benchmark(args: &BenchArgs) -> Result<Option<(Outcome, Incidents)>,
         bar.finish_and_clear();
         Ok::<_, CommandError>(measurements)
     };
-    let (measurements, _) = supervise(&Vec::from_iter(&owned), supervisor_signals, work).await;
+    let (measurements, _) = supervise(&Vec::from_iter(&owned), supervisor_signals, work).await?;
     let Some(Measured {
         measurements,
         gate,

@@ -1,13 +1,16 @@
 //! The services of a comparison, each with its tables and connections.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use lookback_account::names::clock_rules;
+use lookback_client::clock::shared::ClockUse;
 use lookback_client::endpoint::Endpoint;
 use lookback_client::ledger::{Ledger, Resource};
 use lookback_client::retry::Backoff;
 use lookback_client::wait::Wait;
-use lookback_client::{Identities, Request};
+use lookback_client::{ConnectOptions, Identities, Request, Target as _};
 use serde_json::{Value, json};
 
 use crate::call::{Caller, Failure};
@@ -31,13 +34,14 @@ const FILL_CONNECTIONS: usize = 8;
 pub(crate) const SMALL_FILL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A service under comparison, with the tables created in it.
-#[derive(Debug)]
 pub struct Participant {
     pub service: Service,
     /// The connections that generate load.
     pub pool: Pool,
     /// A separate connection for setup calls and individually timed operations.
     pub caller: Caller,
+    /// Set by the first call of [`Self::endpoint`].
+    endpoint: Option<Arc<Endpoint>>,
     /// Whether point-in-time recovery was enabled successfully on this service.
     pub recovers: bool,
     /// Maps the intended item count of each table to the number actually written, which is lower if filling timed out.
@@ -72,6 +76,7 @@ impl Participant {
             caller: Caller::new(&service),
             service,
             pool: Pool::default(),
+            endpoint: None,
             recovers: false,
             sizes: BTreeMap::new(),
             fill_failures: BTreeMap::new(),
@@ -91,7 +96,7 @@ impl Participant {
         Self::new(service, &format!("{run_prefix}-0"))
     }
 
-    /// Advances the clock, if the service is Lookback's own server, because its latest restorable time lags by some minutes.
+    /// Advances the clock, if the service offers that, because the latest restorable time lags by some minutes.
     pub(crate) async fn pass_the_lag(&mut self) {
         self.advance_clock(600).await;
     }
@@ -106,21 +111,13 @@ impl Participant {
         load::run(&self.service, &mut self.pool, requests, connections, time).await
     }
 
-    /// Only Lookback's own server takes this request.
-    async fn advance_clock(&mut self, seconds: u32) {
-        let (host, body) = (
-            self.service.host(),
-            json!({"advance_s": seconds}).to_string(),
-        );
-        let request = wire::request(
-            "POST",
-            "/_lookback/clock",
-            &host,
-            "dynamodb",
-            "",
-            body.as_bytes(),
-        );
-        let _ = self.caller.send(&request).await;
+    /// Does nothing if the service has no clock that may be moved.
+    async fn advance_clock(&mut self, seconds: u64) {
+        if let Ok(endpoint) = self.endpoint().await
+            && endpoint.describe().movable_clock
+        {
+            let _ = endpoint.wait(Duration::from_secs(seconds)).await;
+        }
     }
 
     /// The full name of a table: `name` with this run's prefix.
@@ -156,18 +153,27 @@ impl Participant {
     }
 
     /// The service behind the general client, for what is not timed.
-    pub(crate) async fn endpoint(&self) -> Result<Endpoint, Failure> {
+    pub(crate) async fn endpoint(&mut self) -> Result<Arc<Endpoint>, Failure> {
+        if let Some(endpoint) = &self.endpoint {
+            return Ok(endpoint.clone());
+        }
+        let is_shared = self.service.process.is_none();
+        let options = ConnectOptions {
+            identities: Identities::new(ACCESS_KEY, ACCESS_KEY, "us-east-1"),
+            clock_rules: is_shared.then(|| clock_rules(ClockUse::Measure)),
+            ..ConnectOptions::default()
+        };
         let url = format!("http://{}", self.service.host());
-        let identities = Identities::new(ACCESS_KEY, ACCESS_KEY, "us-east-1");
-        let connected = Endpoint::connect(&url, &self.service.name, identities, None).await;
-        connected.map_err(|error| Failure::Other(error.to_string()))
+        let connected = options.connect(&url, &self.service.name).await;
+        let endpoint = connected.map_err(|error| Failure::Other(error.to_string()))?;
+        Ok(self.endpoint.insert(Arc::new(endpoint)).clone())
     }
 
     /// Tries once to delete something. If that fails, it stays in the ledger for [`Self::clean_up`].
     pub(crate) async fn remove(&mut self, resource: &Resource) {
         if let Ok(endpoint) = self.endpoint().await {
             self.ledger
-                .remove(&endpoint, resource, &Backoff::default())
+                .remove(&*endpoint, resource, &Backoff::default())
                 .await;
         }
     }
@@ -268,7 +274,7 @@ impl Participant {
             Ok(endpoint) => {
                 let (mut wait, backoff) = (Wait::new(CLEAN_UP_TIMEOUT), Backoff::default());
                 self.ledger
-                    .clean_up(&endpoint, &mut wait, &backoff, |_| {})
+                    .clean_up(&*endpoint, &mut wait, &backoff, |_| {})
                     .await
                     .leftovers()
             }

@@ -58,7 +58,12 @@ impl Ratio {
         low >= 1.0 - share && high <= 1.0 + share
     }
 
-    /// Compares the interval with `noise`, the baseline's ratio to itself. Overlapping intervals show no difference.
+    /// Whether the interval allows equal speeds.
+    pub fn includes_one(&self) -> bool {
+        (self.low..=self.high).contains(&1.0)
+    }
+
+    /// Compares the interval with `noise`, the baseline's ratio to itself. Overlapping intervals decide nothing.
     pub fn finding(&self, noise: &Self) -> Finding {
         if self.low > noise.high.max(1.0) {
             Finding::More

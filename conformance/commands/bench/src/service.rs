@@ -138,9 +138,9 @@ impl Service {
         self.address.to_string()
     }
 
-    /// Its CPU time so far, if the benchmark started it.
+    /// Its CPU time so far, if the benchmark started it and the system counts all of it.
     pub(crate) fn cpu_ms(&self) -> Option<u64> {
-        Some(self.process.as_ref()?.usage()?.cpu_ms)
+        self.process.as_ref()?.usage()?.cpu_ms
     }
 
     /// Its resident memory, if the benchmark started it.

@@ -5,7 +5,7 @@
 
 use crate::artefacts::Kind;
 use crate::ratio::Finding;
-use crate::report::{Cell, Report, ServiceSummary};
+use crate::report::{Cell, Curve, Point, Report, ServiceSummary};
 
 /// The number of connections in the headline table.
 const HEADLINE_CONNECTIONS: usize = 8;
@@ -55,7 +55,7 @@ pub fn sections(report: &Report) -> Vec<Section> {
         per_workload_section(
             report,
             "Processor time",
-            "CPU microseconds per request. These figures are the least sensitive to other load.",
+            "CPU microseconds per request, of all processes of a service. These figures are the least sensitive to other load.",
             &|cell| cell.cpu_us.map(|us| format!("{us:.0}")),
         ),
         duration_section(report),
@@ -155,10 +155,7 @@ fn throughput(report: &Report) -> Section {
     let baseline = service_names(report).next().unwrap_or_default();
     let mut section = per_workload_section(report, "Throughput", "", &|cell| {
         let Some(ratio) = cell.ratio else {
-            return Some(match cell.per_s {
-                ..10.0 => format!("{}/s", format_decimal(cell.per_s)),
-                _ => format!("{}/s", format_thousands(cell.per_s)),
-            });
+            return Some(format_rate(cell.per_s));
         };
         let (median, low, high) = (
             format_ratio(ratio.median),
@@ -166,13 +163,14 @@ fn throughput(report: &Report) -> Section {
             format_ratio(ratio.high),
         );
         Some(match cell.finding {
-            Some(Finding::None) | None => format!("no difference shown ({low}–{high})"),
-            Some(_) => format!("{median} ({low}–{high})"),
+            Some(Finding::Less | Finding::More) => format!("{median} ({low}–{high})"),
+            _ if ratio.includes_one() => format!("no difference shown ({low}–{high})"),
+            _ => format!("{median} ({low}–{high}), undecided"),
         })
     });
     section.about = format!(
         "Requests per second of {baseline}, and each other service's ratio to that, with its 95 % confidence interval. \
-         A ratio within the variation of {baseline} itself shows no difference."
+         A ratio within the variation of {baseline} itself is undecided. After too few turns for an interval, a cell has its own rate."
     );
     section
 }
@@ -214,10 +212,7 @@ fn per_workload_section(
 fn duration_section(report: &Report) -> Section {
     let rows = report.curves.iter().flat_map(|curve| {
         curve.points.iter().map(move |point| {
-            let size = match point.size {
-                1 => format!("1 {}", curve.axis.replacen("versions", "version", 1)),
-                size => format!("{} {}", format_thousands(size as f64), curve.axis),
-            };
+            let size = size_text(curve, point);
             let cells = point
                 .cells
                 .iter()
@@ -232,6 +227,14 @@ fn duration_section(report: &Report) -> Section {
             .to_owned(),
         head: labelled(&["operation", "of"], service_names(report)),
         rows: rows.collect(),
+    }
+}
+
+/// The size of a point with its unit, such as `10,000 items`.
+pub(crate) fn size_text(curve: &Curve, point: &Point) -> String {
+    match point.size {
+        1 => format!("1 {}", curve.axis.replacen("versions", "version", 1)),
+        size => format!("{} {}", format_thousands(size as f64), curve.axis),
     }
 }
 
@@ -273,7 +276,14 @@ fn escape_for_markdown(text: &str) -> String {
     text.replace('|', "/").replace('<', "‹").replace('>', "›")
 }
 
-fn format_duration(ms: Option<f64>, failure: Option<&str>) -> String {
+pub(crate) fn format_rate(per_s: f64) -> String {
+    match per_s {
+        ..10.0 => format!("{}/s", format_decimal(per_s)),
+        _ => format!("{}/s", format_thousands(per_s)),
+    }
+}
+
+pub(crate) fn format_duration(ms: Option<f64>, failure: Option<&str>) -> String {
     match ms {
         Some(ms) if ms >= 1_000.0 => format!("{:.1} s", ms / 1e3),
         Some(ms) => format!("{} ms", format_decimal(ms)),

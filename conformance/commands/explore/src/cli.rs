@@ -140,6 +140,7 @@ impl ExploreCommand<'_> {
     /// `--report`: reclassifies the report of an earlier run with the current options and known differences.
     fn classify_again(&mut self, path: &Path, matchers: &Matchers) -> Result<u8, CommandError> {
         let mut run = Exploration::read(path)?;
+        lookback_command::accept_options();
         run.classify(matchers);
         // Nothing runs, so nothing is saved, and no AWS account is in use.
         let saver = None;

@@ -63,7 +63,7 @@ pub struct Expectations {
     /// How the service was reached: `start-cmd` or `endpoint`. Files of earlier releases do not say.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub measured_with: String,
-    /// Whether the service is no longer measured.
+    /// Whether the service is no longer measured. Files of earlier releases may say so, and nothing depends on it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub retired: bool,
     /// Free-text notes.

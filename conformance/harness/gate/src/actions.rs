@@ -34,7 +34,7 @@ pub fn escape_workflow_command(text: &str) -> String {
 /// Appends a text and the run's warnings to the job summary, if there is one.
 ///
 /// # Errors
-/// Its file cannot be written.
+/// Its file cannot be written, and there is no run that could end with that after its other reports.
 pub fn append_job_summary(text: &str) -> Result<(), CommandError> {
     let Some(path) = env::var_os("GITHUB_STEP_SUMMARY") else {
         return Ok(());
@@ -50,4 +50,5 @@ pub fn append_job_summary(text: &str) -> Result<(), CommandError> {
     let file = OpenOptions::new().create(true).append(true).open(&path);
     file.and_then(|mut file| file.write_all(text.as_bytes()))
         .map_err(|error| CommandError(format!("GITHUB_STEP_SUMMARY: {error}")))
+        .or_else(lookback_command::fail_at_end)
 }

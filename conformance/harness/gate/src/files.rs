@@ -3,16 +3,15 @@
 use std::fmt::Display;
 use std::path::Path;
 
-use lookback_command::{CommandError, counted, is_standard_output, print, write};
+use lookback_command::{CommandError, counted, print};
 use lookback_reporting::junit::SerializeError;
 
 /// Writes a report, and says so.
 ///
 /// # Errors
-/// The file cannot be written.
+/// As for [`lookback_command::write_report`].
 pub fn write_report(path: &Path, text: &str) -> Result<(), CommandError> {
-    write(path, text)?;
-    if !is_standard_output(path) {
+    if lookback_command::write_report(path, text)? {
         print(&format!("wrote {}\n", path.display()));
     }
     Ok(())

@@ -14,6 +14,7 @@ const RUNNERS = {
 };
 const folder = mkdtempSync(join(tmpdir(), "lookback-"));
 const saved = join(folder, "found.json");
+const unexpected = join(folder, "unexpected.json");
 after(() => rmSync(folder, { recursive: true }));
 
 for (const [name, [file, ...command]] of Object.entries(RUNNERS)) {
@@ -24,7 +25,7 @@ for (const [name, [file, ...command]] of Object.entries(RUNNERS)) {
   }
 
   test(`a correct suite passes in ${name}`, () => {
-    const { status, stdout } = rehearse(["--seeds", process.env.SEEDS ?? "2", "--save", saved]);
+    const { status, stdout } = rehearse(["--seeds", process.env.SEEDS ?? "2", "--save", unexpected]);
     assert.equal(status, 0, stdout);
     assert.doesNotMatch(stdout, / 0 faults/);
   });

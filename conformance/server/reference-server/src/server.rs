@@ -34,6 +34,7 @@ pub(crate) mod patience;
 pub(crate) mod s3_api;
 mod s3_faults;
 pub(crate) mod scheduler;
+mod scopes;
 mod sts;
 mod tagging;
 #[cfg(test)]

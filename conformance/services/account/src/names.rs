@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use lookback_client::clock::shared::{ClockRules, ClockUse};
 use lookback_client::ledger::has_prefix;
 
 /// The prefix of all resource names.
@@ -87,6 +88,20 @@ pub fn started_ms(name: &str, now_ms: u64) -> Option<u64> {
     (EARLIEST_RUN_MS..=now_ms.saturating_add(CLOCK_SKEW_MS_MAX))
         .contains(&started)
         .then_some(started)
+}
+
+/// The rules for the clock of a service that outlives the run.
+pub fn clock_rules(usage: ClockUse) -> ClockRules {
+    ClockRules {
+        usage,
+        // Every run leaves SYSTEM backups, which cannot be deleted. Only a run with `--resume` comes back for them.
+        is_of_a_run: |name| {
+            let is_resumable = name
+                .strip_prefix(PREFIX)
+                .is_some_and(|it| it.starts_with(RESUMABLE_MARKER));
+            started_ms(name, now_ms()).is_some() && !is_resumable
+        },
+    }
 }
 
 /// Selects the resources that a clean-up deletes.

@@ -1,10 +1,17 @@
 //! Reads and advances an emulator's clock: `GET /_lookback/clock` returns `{"now": seconds}`, and `POST` with `{"advance_s":
 //! n}` or `{"set": seconds}` moves the clock and returns the same shape.
 
+mod bound;
+pub mod expiring;
+pub mod shared;
+
+use std::sync::Arc;
+
 use serde_json::{Value, json};
 
 use crate::Unreachable;
 use crate::http::HttpClient;
+use shared::SharedClock;
 
 /// The clock's URL path, relative to the service's endpoint.
 pub const PATH: &str = "/_lookback/clock";
@@ -17,10 +24,11 @@ pub const AT_ONCE: &str = "x-lookback-at-once";
 const TOLERANCE_S: f64 = 0.01;
 
 /// A client for an emulator's clock, which tests advance instead of waiting.
-#[derive(Debug)]
 pub struct MovableClock {
     url: String,
     http: HttpClient,
+    /// Set if others may use the service too.
+    pub(crate) shared: Option<Arc<SharedClock>>,
 }
 
 impl MovableClock {
@@ -31,7 +39,11 @@ impl MovableClock {
 
     pub(crate) async fn probe_with(http: HttpClient, url: &str) -> Option<Self> {
         let url = url.to_owned();
-        let clock = Self { url, http };
+        let clock = Self {
+            url,
+            http,
+            shared: None,
+        };
         clock.now().await.ok().map(|_| clock)
     }
 
@@ -40,7 +52,10 @@ impl MovableClock {
     /// # Errors
     /// The request fails, or the response violates the protocol.
     pub async fn now(&self) -> Result<f64, Unreachable> {
-        self.request(None).await
+        match &self.shared {
+            Some(shared) => shared.request(self, None).await,
+            None => self.send(None).await,
+        }
     }
 
     /// Advances the clock and returns the new time.
@@ -48,7 +63,10 @@ impl MovableClock {
     /// # Errors
     /// The request fails, or the response violates the protocol.
     pub async fn advance(&self, seconds: f64) -> Result<f64, Unreachable> {
-        self.request(Some(json!({ "advance_s": seconds }))).await
+        match &self.shared {
+            Some(shared) => shared.advance(self, seconds).await,
+            None => self.send(Some(seconds)).await,
+        }
     }
 
     /// Checks that the clock works, by advancing it one second.
@@ -73,7 +91,8 @@ impl MovableClock {
         )))
     }
 
-    async fn request(&self, body: Option<Value>) -> Result<f64, Unreachable> {
+    async fn send(&self, move_s: Option<f64>) -> Result<f64, Unreachable> {
+        let body = move_s.map(|seconds| json!({ "advance_s": seconds }));
         let (status, bytes) = match body {
             Some(body) => self.http.send(&self.url, Some(body.to_string())).await?,
             None => {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use lookback_command::CommandError;
 use serde_json::json;
 
+use crate::clock::shared::ClockRules;
 use crate::endpoint::Endpoint;
 use crate::http::HttpClient;
 use crate::{
@@ -39,15 +40,22 @@ pub struct ConnectOptions {
     pub s3_endpoint: Option<String>,
     /// Whether to probe for a second account and region. A service that verifies keys may have only one of each.
     pub probe_identities: bool,
+    /// How the clock of a service that Lookback has not started is guarded.
+    pub clock_rules: Option<ClockRules>,
+    /// Whether the clock is left alone, even if there is one.
+    pub ignores_clock: bool,
 }
 
 /// Why a service cannot be tested. Each message says what to correct.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConnectError {
-    /// The clock is missing or does not work.
+    /// The clock is missing.
     #[error("--clock-url: {0}")]
     Clock(Unreachable),
+    /// The clock does not work, or may not be moved.
+    #[error("{0}")]
+    UnusableClock(Unreachable),
     /// The S3 endpoint is not a valid URL.
     #[error("--s3-endpoint: {0}")]
     S3Endpoint(String),
@@ -124,6 +132,9 @@ impl ConnectOptions {
             endpoint = endpoint.with_s3(s3).map_err(ConnectError::S3Endpoint)?;
         }
         check_is_dynamodb(&endpoint, url).await?;
+        endpoint = endpoint.without(self.ignores_clock.then_some(Need::MovableClock));
+        let tested = endpoint.with_tested_clock(self.clock_rules.filter(|_| child.is_none()));
+        endpoint = tested.await.map_err(ConnectError::UnusableClock)?;
         if self.probe_identities {
             for (caller, capability) in [
                 (Caller::OtherAccount, Need::TwoAccounts),

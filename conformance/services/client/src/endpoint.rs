@@ -10,6 +10,8 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use aws_credential_types::provider::SharedCredentialsProvider;
 use futures::future::BoxFuture;
 
+use crate::clock::expiring::{SCOPES_PATH, Scope};
+use crate::clock::shared::{ClockRules, SharedClock};
 use crate::clock::{self, MovableClock};
 use crate::credentials::{CredentialCache, Credentials};
 use crate::http::HttpClient;
@@ -30,6 +32,8 @@ pub struct Endpoint {
     credentials: Option<Arc<CredentialCache>>,
     http: HttpClient,
     clock: Option<MovableClock>,
+    /// Whether requests ask for an immediate response although there is no `clock`, so that they make no clock jump.
+    is_search: bool,
     buckets: Option<S3Client>,
     recent_calls: RecentCalls,
 }
@@ -45,9 +49,12 @@ impl Endpoint {
         identities: Identities,
         clock_url: Option<&str>,
     ) -> Result<Self, Unreachable> {
-        Self::connect_with(HttpClient::default(), url, name, identities, clock_url).await
+        let endpoint =
+            Self::connect_with(HttpClient::default(), url, name, identities, clock_url).await?;
+        endpoint.with_tested_clock(None).await
     }
 
+    /// Like [`Self::connect`], but does not move the clock to test it.
     pub(crate) async fn connect_with(
         http: HttpClient,
         url: &str,
@@ -63,9 +70,6 @@ impl Endpoint {
             return Err(Unreachable::Broken(format!(
                 "{given_url} does not answer GET with {{\"now\": seconds}}"
             )));
-        }
-        if let Some(clock) = &clock {
-            clock.self_test().await?;
         }
         let missing_capabilities = if clock.is_some() {
             [].into()
@@ -88,8 +92,75 @@ impl Endpoint {
             url: Some(url),
             credentials: None,
             clock,
+            is_search: false,
             recent_calls: RecentCalls::new(),
         })
+    }
+
+    /// Checks that the clock works, if there is one. With `rules`, it is first [guarded](clock::shared).
+    pub(crate) async fn with_tested_clock(
+        mut self,
+        rules: Option<ClockRules>,
+    ) -> Result<Self, Unreachable> {
+        let service = self.for_search(self.description.identities.clone());
+        let Some(clock) = &mut self.clock else {
+            return Ok(self);
+        };
+        if let Some(rules) = rules {
+            clock.shared = SharedClock::of(clock);
+            if clock.shared.is_some() {
+                return Ok(self);
+            }
+            clock.shared = Box::pin(SharedClock::open(clock, service, rules)).await?;
+            if clock.shared.is_none() {
+                return Ok(self.without([Need::MovableClock]));
+            }
+        }
+        clock.self_test().await?;
+        Ok(self)
+    }
+
+    fn for_search(&self, identities: Identities) -> Self {
+        Self {
+            description: Description {
+                movable_clock: false,
+                identities,
+                ..self.description.clone()
+            },
+            url: self.url.clone(),
+            credentials: None,
+            http: self.http.sibling(),
+            clock: None,
+            is_search: true,
+            buckets: None,
+            recent_calls: RecentCalls::new(),
+        }
+    }
+
+    /// The service in each account and region that is in use, if it lists them.
+    pub(crate) async fn listed_scopes(&self) -> Option<Vec<Self>> {
+        let url = format!("{}{SCOPES_PATH}", self.url.as_ref()?);
+        let answer = self
+            .http
+            .request_retried("GET", &url, Vec::new(), None)
+            .await;
+        let scopes: Vec<Scope> = serde_json::from_slice(&answer.ok()?.body).ok()?;
+        let secret_key = &self.description.identities.secret_key;
+        let identities = scopes
+            .iter()
+            .map(|it| Identities::new(&it.account, secret_key, &it.region));
+        Some(identities.map(|it| self.for_search(it)).collect())
+    }
+
+    /// The service in the accounts and regions of a run, its own first.
+    pub(crate) fn usual_scopes(&self) -> Vec<Self> {
+        let own = &self.description.identities;
+        let others = [Caller::OtherAccount, Caller::OtherRegion].map(|caller| {
+            let (access_key, secret_key, region) = own.of(caller);
+            Identities::new(access_key, secret_key, region)
+        });
+        let all = std::iter::once(own.clone()).chain(others);
+        all.map(|it| self.for_search(it)).collect()
     }
 
     /// Real DynamoDB in a region, or a substitute at `url`. It has neither a movable clock nor a second account.
@@ -115,6 +186,7 @@ impl Endpoint {
             url,
             credentials: Some(credentials),
             clock: None,
+            is_search: false,
             buckets,
             recent_calls: RecentCalls::new(),
         }
@@ -141,6 +213,22 @@ impl Endpoint {
             self.clock = None;
         }
         self
+    }
+
+    /// Sends a request, and withholds a response that may have come after someone else has moved the clock.
+    async fn send_guarded(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let guarded = self
+            .clock
+            .as_ref()
+            .and_then(|it| Some((it, it.shared.as_ref()?)));
+        let Some((clock, shared)) = guarded else {
+            return self.send(request).await;
+        };
+        shared.ensure_running().await?;
+        let answer = self.send(request).await;
+        let answer = answer.inspect_err(|error| shared.note_failure(error))?;
+        shared.confirm(clock, request, &answer).await?;
+        Ok(answer)
     }
 
     async fn send(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
@@ -194,7 +282,7 @@ impl Endpoint {
             url,
             mut headers,
         } = SignedRequest::new(request, &url, signer, self.http.signing_time())?;
-        if self.clock.is_some() {
+        if self.clock.is_some() || self.is_search {
             // This client waits by advancing the clock, so the server must respond to status polls immediately.
             headers.push((clock::AT_ONCE.to_owned(), "true".to_owned()));
         }
@@ -225,7 +313,7 @@ impl Target for Endpoint {
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        Box::pin(self.send(request))
+        Box::pin(self.send_guarded(request))
     }
 
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {

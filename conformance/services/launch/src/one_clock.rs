@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use lookback_client::clock::shared::{cleaning_up, why_stopped};
 use lookback_client::ledger::Ledger;
 use lookback_client::retry::Backoff;
 use lookback_client::wait::Wait;
@@ -28,10 +29,12 @@ pub async fn check(target: &dyn Target, prefix: &str) -> Result<(), Unreachable>
     let mut ledger = Ledger::new(prefix);
     let measured = measure(target, prefix, &mut ledger).await;
     let checked = measured.and_then(|elapsed| check_elapsed(target, &elapsed));
+    let url = target.describe().url.as_deref();
+    let stands_still = checked.is_err() && why_stopped(url).is_none();
     // Where time stands still, a table stays CREATING for ever.
-    let wait_s_max = if checked.is_ok() { DELETION_S_MAX } else { 0.0 };
+    let wait_s_max = if stands_still { 0.0 } else { DELETION_S_MAX };
     let (mut wait, backoff) = (Wait::of_seconds(wait_s_max), Backoff::default());
-    let cleanup = ledger.clean_up(target, &mut wait, &backoff, |_| {}).await;
+    let cleanup = cleaning_up(url, ledger.clean_up(target, &mut wait, &backoff, |_| {})).await;
     for line in cleanup.leftovers() {
         tracing::warn!("left: {line}");
     }

@@ -16,6 +16,7 @@ use std::sync::Once;
 
 #[cfg(windows)]
 use job::ProcessTree;
+use lookback_protocol::wire::OPERATION_NAMES;
 use lookback_reporting::incidents::{Incident, IncidentKind};
 pub use spec::LaunchSpec;
 #[cfg(unix)]
@@ -39,7 +40,8 @@ pub struct Process {
 /// What all processes of a service have used.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Usage {
-    pub cpu_ms: u64,
+    /// It includes processes that have ended. `None` if the system does not count those.
+    pub cpu_ms: Option<u64>,
     pub resident_bytes: u64,
 }
 
@@ -151,7 +153,8 @@ impl Process {
         let read = self.tree.read_output_at(&mut text, from);
         text.truncate(read.unwrap_or_default());
         // Later, a line may be shortened in the middle of a secret.
-        lookback_command::hide_secrets(&String::from_utf8_lossy(&text)).into_owned()
+        let text = String::from_utf8_lossy(&text);
+        lookback_command::hide_secrets_in_log(&text, &OPERATION_NAMES).into_owned()
     }
 
     /// Ends the service at once, as a crash does.

@@ -56,9 +56,8 @@ impl Service {
             self.kill();
             sleep(SIGNAL_INTERVAL);
         }
-        // Lookback may be gone, so this goes to its standard error directly.
         for Process { pid, name, .. } in descendants() {
-            eprintln!(
+            note!(
                 "warning: process {pid} ({name:?}) of the service could not be killed, and still runs"
             );
         }

@@ -13,6 +13,14 @@
 
 #![cfg(unix)]
 
+/// Adds a line to the service's output. That file may be on a full disk, where `println!` would panic and leave the service running.
+macro_rules! note {
+    ($($argument:tt)*) => {{
+        use std::io::Write as _;
+        let _ = writeln!(std::io::stdout(), $($argument)*);
+    }};
+}
+
 mod descendants;
 mod processes;
 mod sys;
@@ -49,7 +57,7 @@ pub fn main() {
         _ => Err(io::Error::other("the supervisor got invalid arguments")),
     };
     if let Err(error) = outcome {
-        println!("{error}");
+        note!("{error}");
         std::process::exit(127);
     }
     descendants::exit();
@@ -100,7 +108,7 @@ fn supervise(
     });
     std::thread::spawn(move || {
         if signals.read_exact(&mut [0]).is_ok() {
-            println!("(its supervisor got a signal)");
+            note!("(its supervisor got a signal)");
             service.stop(GRACE);
         }
     });
@@ -112,8 +120,8 @@ fn supervise(
         let is_abort = descendants::note_end(status);
         if first.take_if(|first| *first == pid).is_some() || is_abort {
             match status.code() {
-                Some(code) => println!("(exit status {code})"),
-                None => println!("({status})"),
+                Some(code) => note!("(exit status {code})"),
+                None => note!("({status})"),
             }
             if !status.success() {
                 std::thread::spawn(move || service.stop_unless_stopping(GRACE));

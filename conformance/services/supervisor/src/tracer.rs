@@ -205,10 +205,10 @@ impl Tracer {
             "process {} cannot be put on the moved clock: {error}",
             thread.pid
         );
-        println!("{text}");
+        note!("{text}");
         if let Err(error) = self.offset_file.note_error(&text) {
             // The service must not be judged on two clocks. The kernel ends it together with its tracer.
-            println!("the tracer cannot report that: {error}");
+            note!("the tracer cannot report that: {error}");
             std::process::exit(127);
         }
     }

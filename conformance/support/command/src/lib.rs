@@ -3,7 +3,7 @@
 //! - Errors: [`CommandError`], [`report_error`].
 //! - Terminal output that is safe for untrusted text: [`print()`], [`print_diagnostic`], [`log()`].
 //! - Numbers with their noun: [`counted`].
-//! - Files: [`read`]; [`begin_run`] and [`write()`] for what a run produces; [`update`] for what the user keeps.
+//! - Files: [`read`]; [`begin_run`], [`accept_options`] and [`write_report`] for what a run produces; [`update`] for what the user keeps.
 //! - What every report has or lacks: [`warn`], [`hide_secrets`].
 //! - Interrupts: [`listen`].
 
@@ -25,6 +25,7 @@ mod shard;
 mod shell;
 mod signals;
 mod stack;
+mod start_command;
 mod warnings;
 mod watchdog;
 
@@ -36,17 +37,19 @@ pub use lock::Lock;
 pub use log::{log, log_verbosely};
 pub use output::columns;
 pub use output::{print, print_verbatim, replace_section};
-pub use outputs::{begin_run, create, end_run, is_standard_output, write};
+pub use outputs::{accept_options, begin_run, end_run, fail_at_end};
+pub use outputs::{create, write, write_report};
 pub use plural::counted;
 pub use process_group::{GroupSignal, ProcessGroup};
 pub use replace::{discard, ensure_updatable, replace, update};
 pub use sanitise::{print_diagnostic, sanitised};
-pub use secrets::hide_secrets;
+pub use secrets::{hide_secrets, hide_secrets_in_log, service_name};
 pub use shard::Shard;
 pub use shell::{IS_OPTIMISED, note_if_unoptimised};
 pub use shell::{program, quote, relative};
 pub use signals::is_interrupted;
 pub use signals::{Signals, listen};
 pub use stack::on_large_stack;
-pub use warnings::{json_with_warnings, keep_warning, warn, warnings};
+pub use start_command::program_of;
+pub use warnings::{keep_warning, warn, warnings};
 pub use watchdog::Watchdog;

@@ -1,120 +1,154 @@
-//! The life cycle of the files that a run produces: reports, repairs, recordings and histories.
+//! The life cycle of the files that a run produces: reports, recordings, histories, repairs and saved failures.
 //!
-//! [`begin_run`] deletes those of an earlier run before anything can fail, so a file that exists afterwards is this run's, however the
-//! run ends. No command has to do anything for that, except to use [`write()`] or [`create`].
+//! 1. [`begin_run`] refuses an output whose file holds anything but an earlier report. It changes no file.
+//! 2. [`accept_options`] deletes the earlier reports, so a report that exists afterwards is this run's, however the run ends.
+//! 3. [`write_report`] writes a report whole or not at all. [`write()`] and [`create`] are for all other files.
+//! 4. [`end_run`] sends the reports that go to a stream, and fails the run if any report is missing.
 
 mod arguments;
+mod mark;
+mod report;
 
 use std::fs::{self, File, Permissions};
-use std::io::{self, Read as _, Write as _};
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use clap::{ArgMatches, Command};
 
-use crate::replace::{discard, folder_of, regular_target, replace};
-use crate::{CommandError, hide_secrets, print_verbatim, warnings};
+use crate::output::{is_standard_output, open_standard_output, reserve_standard_output};
+use crate::replace::{discard, folder_of, regular_target, replace, replace_as};
+use crate::{CommandError, EXIT_ERROR, INTERRUPTED, hide_secrets, report_error, warnings};
 use arguments::Named;
+pub use report::write_report;
 
-/// The options that name an output, in any command, each with the ways in which its file begins. Any other file cannot be taken for a
-/// result, and may have been named by mistake, so it stays until there is something to write.
-const OUTPUTS: [(&str, &[&[u8]]); 8] = [
-    ("json", &[b"{"]),
-    ("badge", &[b"{"]),
-    ("junit", &[b"<?xml"]),
-    ("html", &[b"<!DOCTYPE"]),
-    // An empty repair says that nothing differs.
-    ("repair", &[b"{", b""]),
-    ("record", &[b"{", b"\x1f\x8b"]),
-    ("history", &[b"{"]),
-    ("save", &[b"{"]),
-];
+/// The options that name a report, in any command.
+const REPORTS: [&str; 4] = ["json", "badge", "junit", "html"];
+/// The options that name a recording. It may have cost hours or money, so no run replaces one.
+const RECORDINGS: [&str; 2] = ["record", "history"];
+/// The options that name a file for a later command. The user may still need an earlier one, so no run replaces that either.
+const FOR_LATER: [&str; 2] = ["repair", "save"];
 /// The inputs that `--json` may bring up to date. Such a file stays until its successor is complete.
 const RENEWABLE: [&str; 4] = ["baseline", "failed", "report", "files"];
 /// The inputs whose results a run presents again, and so their warnings too.
 const PRESENTED: [&str; 4] = ["report", "files", "join", "now"];
 /// The folders of which every JSON file is an input.
 const READ_WHOLE: [&str; 2] = ["case-file", "regressions"];
-/// The names of standard output.
-const STANDARD_OUTPUT: [&str; 2] = ["-", "/dev/stdout"];
 
-static OF_THIS_RUN: OnceLock<Vec<Output>> = OnceLock::new();
+/// It is not set in a program that uses the commands as a library.
+static RUN: OnceLock<Run> = OnceLock::new();
+
+struct Run {
+    outputs: Vec<Output>,
+    is_accepted: AtomicBool,
+    /// The errors that did not stop the run, and that it ends with.
+    errors: Mutex<Vec<String>>,
+}
 
 struct Output {
     named: Named,
     is_input: bool,
     /// Those of the earlier file, which the user may have narrowed.
     permissions: Option<Permissions>,
-    /// The last text that was written, and how many warnings there were then.
-    written: Mutex<Option<(String, usize)>>,
+    /// Whether this run has written the file.
+    is_own: AtomicBool,
+    report: Mutex<Option<report::Latest>>,
 }
 
-/// Deletes the outputs of an earlier run, checks that the new ones can be written, and starts to collect warnings. A command line
-/// that was rejected counts as a run too: an unset variable in a CI job is enough for that.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Checks that the outputs of a command line can be written, and starts to collect warnings.
 ///
 /// # Errors
-/// An output cannot be written, is named twice, or is an input. All others are deleted even then.
-pub fn begin_run(
-    program: &Command,
-    parsed: Result<&ArgMatches, &clap::Error>,
-) -> Result<(), CommandError> {
-    let is_help = parsed.is_err_and(|it| !it.use_stderr());
-    if is_help {
-        return Ok(());
-    }
-    let (outputs, inputs): (Vec<_>, Vec<_>) = arguments::paths(program, std::env::args_os())
+/// An output cannot be written, is named twice, is an input, or would replace something else than a report.
+pub fn begin_run(program: &Command, matches: &ArgMatches) -> Result<(), CommandError> {
+    let is_output = |it: &Named| it.is(&REPORTS) || it.is(&RECORDINGS) || it.is(&FOR_LATER);
+    let (named_outputs, inputs): (Vec<_>, Vec<_>) = arguments::paths(program, matches)
         .into_iter()
-        .partition(|it| !it.is_folder && it.is(&OUTPUTS.map(|output| output.0)));
-    let (mut claimed, mut result) = (Vec::new(), Ok(()));
-    for named in outputs {
-        match Output::claim(named, &inputs, &claimed) {
-            Ok(output) => claimed.push(output),
-            Err(error) => result = result.and(Err(error)),
+        .partition(|it| !it.is_folder && is_output(it));
+    let mut outputs = Vec::new();
+    for named in named_outputs {
+        outputs.push(Output::claim(named, &inputs, &outputs)?);
+    }
+    for path in outputs.iter().map(|it| &it.named.path) {
+        ensure_writable(path).map_err(|error| CommandError::unwritable(path, error))?;
+        if is_standard_output(path) {
+            reserve_standard_output();
         }
     }
-    result?;
-    if parsed.is_ok() {
-        for path in claimed.iter().map(|it| &it.named.path) {
-            ensure_writable(path).map_err(|error| CommandError::unwritable(path, error))?;
-        }
-        warnings::collect();
-        // A pipe can be read only once. The command itself reports a file that it cannot read.
-        let presented = inputs.iter().filter(|it| it.is(&PRESENTED));
-        let files = presented.filter(|it| regular_target(&it.path).is_some());
-        for report in files.filter_map(|it| crate::read(&it.path).ok()) {
-            warnings::repeat_those_of(&report);
-        }
+    warnings::collect();
+    // A pipe can be read only once. The command itself reports a file that it cannot read.
+    let presented = inputs.iter().filter(|it| it.is(&PRESENTED));
+    let files = presented.filter(|it| regular_target(&it.path).is_some());
+    for report in files.filter_map(|it| crate::read(&it.path).ok()) {
+        warnings::repeat_those_of(&report);
     }
-    OF_THIS_RUN.get_or_init(|| claimed);
+    RUN.get_or_init(|| Run {
+        outputs,
+        is_accepted: AtomicBool::new(false),
+        errors: Mutex::default(),
+    });
     Ok(())
 }
 
-/// Writes those reports again that lack a later warning, such as one from stopping the service.
-pub fn end_run() {
-    for output in OF_THIS_RUN.get().into_iter().flatten() {
-        let (path, written) = (&output.named.path, output.written().take());
-        if let Some((text, warning_count)) = written
-            && warning_count < warnings().len()
-            && identity(path).is_some()
-            && let Err(error) = write(path, &text)
-        {
-            crate::warn(&error.0);
+/// Deletes the reports of an earlier run. A command calls this when it has checked its options, and before it begins to work.
+pub fn accept_options() {
+    let Some(run) = RUN.get() else { return };
+    if run.is_accepted.swap(true, Ordering::Relaxed) {
+        return;
+    }
+    for output in run.outputs.iter().filter(|it| it.has_earlier_result()) {
+        let path = &output.named.path;
+        if let Err(error) = discard(path) {
+            keep_error(run, &CommandError::unwritable(path, error));
         }
     }
 }
 
-/// Whether a file that begins with these bytes can be the output of an option.
-fn is_written_by(option: &str, head: &[u8]) -> bool {
-    let of_option = OUTPUTS.iter().filter(|it| it.0 == option);
-    of_option
-        .flat_map(|it| it.1)
-        .any(|beginning| match beginning {
-            [] => head.is_empty(),
-            _ => head.starts_with(beginning),
-        })
+/// Lets the run go on after an error, and end with it.
+///
+/// # Errors
+/// There is no run, so the caller has to deal with `error`.
+pub fn fail_at_end(error: CommandError) -> Result<(), CommandError> {
+    match RUN.get() {
+        Some(run) => {
+            keep_error(run, &error);
+            Ok(())
+        }
+        None => Err(error),
+    }
 }
 
-/// One name for a regular file, whether it exists or not.
+fn keep_error(run: &Run, error: &CommandError) {
+    let mut errors = lock(&run.errors);
+    if !errors.contains(&error.0) {
+        errors.push(error.0.clone());
+    }
+}
+
+/// Completes the reports, and returns the exit status of a run whose command has ended with `status`.
+pub fn end_run(status: ExitCode) -> ExitCode {
+    let Some(run) = RUN.get() else { return status };
+    let is_rejected =
+        status == ExitCode::from(EXIT_ERROR) && !run.is_accepted.load(Ordering::Relaxed);
+    for output in &run.outputs {
+        if let Err(error) = report::finish(output, is_rejected) {
+            keep_error(run, &error);
+        }
+    }
+    let errors = std::mem::take(&mut *lock(&run.errors));
+    let failures = errors.into_iter().map(|it| report_error(&CommandError(it)));
+    match failures.fold(status, |_, failure| failure) {
+        _ if status == ExitCode::from(INTERRUPTED) => status,
+        ended => ended,
+    }
+}
+
+/// One name for a regular file, whether it exists or not. `None` for a stream.
 fn identity(path: &Path) -> Option<PathBuf> {
     let target = regular_target(path).filter(|_| !is_standard_output(path))?;
     let folder = folder_of(&target);
@@ -122,129 +156,166 @@ fn identity(path: &Path) -> Option<PathBuf> {
     Some(folder.ok()?.join(target.file_name()?))
 }
 
-/// Whether this is a name for standard output.
-pub fn is_standard_output(path: &Path) -> bool {
-    STANDARD_OUTPUT.iter().any(|it| path == Path::new(it))
+/// The size of a regular file that exists.
+fn size(path: &Path) -> Option<u64> {
+    Some(identity(path)?.metadata().ok()?.len())
 }
 
 impl Output {
     fn claim(named: Named, inputs: &[Named], others: &[Self]) -> Result<Self, CommandError> {
-        let mut output = Self {
-            named,
-            is_input: false,
-            permissions: None,
-            written: Mutex::default(),
+        let Named { option, path, .. } = &named;
+        let file = identity(path);
+        let is_same = |other: &Named| match is_standard_output(path) {
+            true => is_standard_output(&other.path),
+            false => file.is_some() && identity(&other.path) == file,
         };
-        let Named { option, path, .. } = &output.named;
-        let Some(file) = identity(path) else {
-            return Ok(output);
-        };
-        let is_same = |other: &Named| identity(&other.path).as_ref() == Some(&file);
-        if others.iter().any(|it| is_same(&it.named)) {
+        if let Some(other) = others.iter().find(|it| is_same(&it.named)) {
+            let place = match is_standard_output(path) {
+                true => "standard output".to_owned(),
+                false => path.display().to_string(),
+            };
             return Err(CommandError(format!(
-                "two reports would be written to {}; give each a file of its own",
-                path.display()
+                "--{} and --{option} would both be written to {place}; give each a file of its own",
+                other.named.option
             )));
         }
-        let is_read_with = |input: &Named| {
-            input.is(&READ_WHOLE)
+        if named.is(&FOR_LATER) && is_standard_output(path) {
+            return Err(CommandError(format!(
+                "--{option} cannot go to standard output; give it the name of a file"
+            )));
+        }
+        let mut is_input = false;
+        for input in inputs {
+            let Some(file) = &file else { break };
+            let is_read_with = input.is(&READ_WHOLE)
                 && file.is_file()
                 && file.extension().is_some_and(|it| it == "json")
-                && fs::canonicalize(&input.path).is_ok_and(|it| file.starts_with(it))
-        };
-        for input in inputs.iter().filter(|it| is_same(it) || is_read_with(it)) {
+                && fs::canonicalize(&input.path).is_ok_and(|it| file.starts_with(it));
+            if !is_same(input) && !is_read_with {
+                continue;
+            }
             if option != "json" || !input.is(&RENEWABLE) {
                 return Err(CommandError(format!(
                     "--{option} would overwrite {}, which this run reads; give it a file of its own",
                     path.display()
                 )));
             }
-            output.is_input = true;
+            is_input = true;
         }
-        if !output.is_input && file.exists() {
-            let deleted = delete_earlier(&file, option);
-            output.permissions = deleted.map_err(|error| CommandError::unwritable(path, error))?;
-        }
+        let output = Self {
+            is_input,
+            permissions: file.and_then(|it| Some(it.metadata().ok()?.permissions())),
+            ..Self::new(named)
+        };
+        output.ensure_replaceable().map_err(CommandError)?;
         Ok(output)
     }
 
-    fn written(&self) -> MutexGuard<'_, Option<(String, usize)>> {
-        self.written.lock().unwrap_or_else(PoisonError::into_inner)
+    fn new(named: Named) -> Self {
+        Self {
+            named,
+            is_input: false,
+            permissions: None,
+            is_own: AtomicBool::new(false),
+            report: Mutex::default(),
+        }
     }
 
     fn of(path: &Path) -> impl Iterator<Item = &'static Self> {
-        let all = OF_THIS_RUN.get().into_iter().flatten();
+        let all = RUN.get().into_iter().flat_map(|it| &it.outputs);
         all.filter(move |it| it.named.path == path)
+    }
+
+    /// Whether the file could be taken for the result of this run.
+    fn has_earlier_result(&self) -> bool {
+        match size(&self.named.path) {
+            _ if self.is_input => false,
+            None => false,
+            // An empty repair says that nothing differs.
+            Some(0) => self.named.is(&["repair"]),
+            Some(_) => self.named.is(&REPORTS) && mark::is_on_file(&self.named.path),
+        }
+    }
+
+    /// Refuses a file that holds something of the user's. The command has accepted an input as a report by reading it.
+    fn ensure_replaceable(&self) -> Result<(), String> {
+        let Named { option, path, .. } = &self.named;
+        let is_empty = size(path).unwrap_or_default() == 0;
+        let is_own = self.is_own.load(Ordering::Relaxed);
+        if is_empty || is_own || self.is_input || self.has_earlier_result() {
+            return Ok(());
+        }
+        let why = match self.named.is(&REPORTS) {
+            true => "which lacks the mark of Lookback's reports",
+            false => "which an earlier run or you may have written",
+        };
+        Err(format!(
+            "--{option} would overwrite {}, {why}; give another file, or delete this one",
+            path.display()
+        ))
+    }
+
+    /// Writes the file whole or not at all, and returns it so that more can be appended.
+    fn create(&self, bytes: &[u8]) -> io::Result<File> {
+        let path = &self.named.path;
+        // The file may have appeared during the run.
+        self.ensure_replaceable()
+            .map_err(|_| io::Error::new(io::ErrorKind::AlreadyExists, "something else is there"))?;
+        let written = match identity(path) {
+            None => write_in_place(path, bytes),
+            Some(_) if self.is_input => replace(path, bytes),
+            // A file that is mounted by itself cannot be replaced, and a disk may have no room for two versions.
+            Some(_) => replace_as(path, bytes, self.permissions.clone())
+                .or_else(|_| write_in_place(path, bytes).inspect_err(|_| drop(discard(path)))),
+        };
+        self.is_own.store(written.is_ok(), Ordering::Relaxed);
+        written
     }
 }
 
-/// Deletes a file that this option has written, and returns its permissions.
-fn delete_earlier(path: &Path, option: &str) -> io::Result<Option<Permissions>> {
-    // Opening it for writing spares a file that the user has protected.
-    let file = File::options().read(true).append(true).open(path)?;
-    let permissions = file.metadata()?.permissions();
-    let mut head = Vec::new();
-    file.take(16).read_to_end(&mut head)?;
-    match is_written_by(option, &head) {
-        true => discard(path).map(|()| Some(permissions)),
-        false => Ok(None),
-    }
+fn write_in_place(path: &Path, bytes: &[u8]) -> io::Result<File> {
+    let mut file = match is_standard_output(path) {
+        true => open_standard_output()?,
+        false => File::create(path)?,
+    };
+    file.write_all(bytes)?;
+    Ok(file)
 }
 
 /// Checks that a file can be written, without changing it.
 fn ensure_writable(path: &Path) -> io::Result<()> {
+    if is_standard_output(path) {
+        return Ok(());
+    }
     if path.is_file() || path.is_dir() {
         return File::options().append(true).open(path).map(drop);
     }
     // Opening and closing a pipe would signal the end of the file to its reader.
-    let Some(target) = regular_target(path).filter(|_| !is_standard_output(path)) else {
+    let Some(target) = regular_target(path) else {
         return Ok(());
     };
     fs::create_dir_all(folder_of(&target))?;
     tempfile::tempfile_in(folder_of(&target)).map(drop)
 }
 
-/// Writes the beginning of a file, and returns it so that more can be appended.
-///
-/// An output of this run is written in place, so it may be a pipe, a device, or a file that is mounted by itself. Any other file holds
-/// something that must outlive a kill or a full disk, and is replaced in one step.
+/// Writes the beginning of a file in one step, and returns it so that more can be appended. An output of this run may also be a
+/// pipe, a device, or a file that is mounted by itself.
 ///
 /// # Errors
 /// The file cannot be written.
 pub fn create(path: &Path, bytes: &[u8]) -> io::Result<File> {
-    let Some(output) = Output::of(path).find(|it| !it.is_input) else {
-        return replace(path, bytes);
-    };
-    let mut file = File::create(path)?;
-    if let Some(permissions) = &output.permissions {
-        // Only the owner may set them, and a file of another owner still has them.
-        let _ = file.set_permissions(permissions.clone());
+    match Output::of(path).next() {
+        Some(output) => output.create(bytes),
+        None => replace(path, bytes),
     }
-    file.write_all(bytes)?;
-    Ok(file)
 }
 
-/// Writes a whole file as [`create`] does, without secrets. A report gets the warnings of the run.
+/// Writes a whole file as [`create`] does, without secrets.
 ///
 /// # Errors
 /// The file cannot be written.
 pub fn write(path: &Path, text: &str) -> Result<(), CommandError> {
-    for output in Output::of(path) {
-        *output.written() = Some((text.to_owned(), warnings().len()));
-    }
-    // Several forms may go to one pipe.
-    let mut options = Output::of(path).map(|it| it.named.option.as_str());
-    let text = match options.find(|option| is_written_by(option, text.as_bytes())) {
-        Some("json") => warnings::json_with_warnings(text),
-        Some("junit") => warnings::junit_with_warnings(text),
-        Some("html") => warnings::html_with_warnings(text),
-        _ => text.into(),
-    };
-    if is_standard_output(path) {
-        print_verbatim(&text);
-        return Ok(());
-    }
-    let written = create(path, hide_secrets(&text).as_bytes());
+    let written = create(path, hide_secrets(text).as_bytes());
     written
         .map(drop)
         .map_err(|error| CommandError::unwritable(path, error))

@@ -1,13 +1,13 @@
 //! Replaces a file in one step, so that a kill, a full disk or another run takes nothing from it.
 
-use std::fs::{self, File};
+use std::fs::{self, File, Permissions};
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use crate::{CommandError, Lock};
 
 /// The limit on symbolic links in a chain, as on Linux.
-const LINKS_MAX: usize = 40;
+pub(crate) const LINKS_MAX: usize = 40;
 
 /// Changes a file that the user keeps, such as expectations. `new_text` must read the file again, because another run may have changed
 /// it since this one began. No other run changes it between that and the write.
@@ -41,6 +41,15 @@ pub fn ensure_updatable(path: &Path) -> Result<(), CommandError> {
 /// # Errors
 /// It is no regular file, or cannot be written.
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<File> {
+    replace_as(path, bytes, None)
+}
+
+/// Like [`replace`]. If there is no file, the new one gets these permissions.
+pub(crate) fn replace_as(
+    path: &Path,
+    bytes: &[u8],
+    permissions: Option<Permissions>,
+) -> io::Result<File> {
     let path = replaceable(path)?;
     let folder = folder_of(&path);
     fs::create_dir_all(folder)?;
@@ -56,6 +65,8 @@ pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<File> {
             let _ = fchown(file, Some(old.uid()), Some(old.gid()));
         }
         let _ = file.set_permissions(old.permissions());
+    } else if let Some(permissions) = permissions {
+        let _ = file.set_permissions(permissions);
     }
     file.write_all(bytes)?;
     file.sync_all()?;

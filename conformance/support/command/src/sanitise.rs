@@ -40,7 +40,7 @@ pub fn sanitised(text: &str) -> String {
 /// Prints a [`sanitised`] line on standard error. Unlike `eprintln!` it does not panic if that is closed, which would end a
 /// clean-up.
 pub fn print_diagnostic(line: &str) {
-    let line = sanitised(&crate::hide_secrets(line));
+    let line = sanitised(&crate::secrets::for_terminal(line));
     let _ = writeln!(std::io::stderr(), "{line}");
 }
 

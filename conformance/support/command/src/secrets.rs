@@ -1,7 +1,13 @@
-//! Keeps the secrets of the command line out of everything that Lookback prints and writes.
+//! Keeps the secrets of the command line out of everything that Lookback writes.
 //!
-//! A secret is the password of a URL, or the value of a variable or an option whose name says that it is one. Text shows `***` in its
-//! place. A printed command takes it from a variable of the user's shell.
+//! Any part of a start command may be a secret, so no text of a run holds such a command. A printed command has a variable in its place,
+//! such as `"$START_CMD"`, and only the terminal shows what that stands for. The [`values`] of the command are hidden
+//! where a service repeats them.
+//!
+//! The other secrets are the password and the query of a URL, and `--secret-key`. Text has `***` in their place, and a printed command a
+//! variable, also on the terminal.
+
+mod values;
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -11,26 +17,21 @@ use std::sync::LazyLock;
 use percent_encoding::percent_decode_str;
 use regex_lite::Regex;
 
+use crate::shell::quote_plain;
+use crate::{program_of, sanitised};
+use values::{Values, is_distinctive};
+
 const MASK: &str = "***";
-/// The variable for the password of a URL, unless the environment has that under another name.
-const URL_VARIABLE: &str = "URL_PASSWORD";
+/// The options whose value is a shell command, each with the variable that stands for it.
+const COMMAND_OPTIONS: [(&str, &str); 3] = [
+    ("--start-cmd", "START_CMD"),
+    ("--baseline-cmd", "BASELINE_CMD"),
+    ("--restart-cmd", "RESTART_CMD"),
+];
 
-/// A value as a shell delimits it.
-const VALUE: &str =
-    r#"(?<value>(?:'[^']*'|"(?:\\.|[^"\\])*")(?:\\'|'[^']*')*|(?:\\.|[^\s;&|)'"\\])+)"#;
-
-/// The names of secrets, in capitals and with `_` between their words.
-static SECRET_NAME: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    let words = r"TOKEN|SECRET|PASS(WORD|WD|PHRASE)|CREDENTIAL|APIKEY|(^|_)(PASS|AUTH|KEY)(_|\d|$)|_(PWD|PW|PAT)$";
-    Regex::new(words).ok()
-});
-/// The names that only tell something about a secret, and the keys that are none.
-static HARMLESS_NAME: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    let words = r"_(FILE|PATH|DIR|ID|URL|TTL|MODE|TYPE|SOCK)$|(PARTITION|SORT|HASH|RANGE|PRIMARY|PUBLIC|KMS)_KEY$|^(ACCESS_)?KEY$";
-    Regex::new(words).ok()
-});
-/// The values of switches such as `DISABLE_AUTH`.
-const SWITCHES: [&str; 9] = ["0", "1", "true", "false", "on", "off", "yes", "no", "none"];
+type Environment = BTreeMap<String, String>;
+/// Ways to write a secret, each with its replacement. The longest come first, because one may contain another.
+type Masks = Vec<(String, String)>;
 
 static OF_THIS_RUN: LazyLock<Secrets> = LazyLock::new(|| {
     let text = |it: std::ffi::OsString| it.to_string_lossy().into_owned();
@@ -43,12 +44,35 @@ static OF_THIS_RUN: LazyLock<Secrets> = LazyLock::new(|| {
 
 /// The text with `***` for each secret. It may be JSON, XML or HTML.
 pub fn hide_secrets(text: &str) -> Cow<'_, str> {
-    OF_THIS_RUN.hide(text)
+    hide(text, &OF_THIS_RUN.masks)
 }
 
-/// Quotes one shell argument. `quote_plain` does that for the parts between its secrets.
-pub(crate) fn quote_with_variables(text: &str, quote_plain: fn(&str) -> String) -> String {
-    OF_THIS_RUN.quote(text, quote_plain)
+/// Like [`hide_secrets`], for what a started service has printed. Nothing is judged by that, so every doubtful value is hidden too,
+/// unless it is one of the `known_words`.
+pub fn hide_secrets_in_log<'t>(text: &'t str, known_words: &[&str]) -> Cow<'t, str> {
+    let masks = OF_THIS_RUN.masks_of_log.iter();
+    hide(
+        text,
+        masks.filter(|it| !known_words.contains(&it.0.as_str())),
+    )
+}
+
+/// What a report calls the service of an option: the program of a command, or else the value itself.
+pub fn service_name(value: &str) -> String {
+    match OF_THIS_RUN.commands.iter().any(|it| it.text == value) {
+        true => program_of(value),
+        false => value.to_owned(),
+    }
+}
+
+/// Like [`hide_secrets`], and printed commands get their start commands back, so that they can be pasted.
+pub(crate) fn for_terminal(text: &str) -> String {
+    OF_THIS_RUN.for_terminal(text)
+}
+
+/// Quotes one shell argument, with variables for its secrets.
+pub(crate) fn quote_with_variables(text: &str) -> String {
+    OF_THIS_RUN.quote(text)
 }
 
 /// A secret, with the text by which it is recognised.
@@ -63,43 +87,24 @@ impl Secret {
     fn in_context(&self, value: &str) -> String {
         format!("{}{value}{}", self.before, self.after)
     }
+}
 
-    /// The quotes that the variable needs inside a command. It holds the value without the backslashes that protect it there.
-    fn quotation_mark(&self) -> &'static str {
-        let is_unquoted = self.before.ends_with(['=', ' ']);
-        if !is_unquoted || !self.value.contains('\\') {
-            return "";
-        }
-        if self.value.contains('\'') { "\"" } else { "'" }
-    }
+/// The value of one of [`COMMAND_OPTIONS`].
+struct ShellCommand {
+    option: &'static str,
+    text: String,
+    /// The shell argument that stands for it.
+    placeholder: String,
+    /// The shell argument that the terminal shows.
+    shown: String,
 }
 
 #[derive(Default)]
 struct Secrets {
-    /// The longest come first, because one may contain another.
-    all: Vec<Secret>,
-    /// Each way to write a secret, with its replacement.
-    masks: Vec<(String, String)>,
-}
-
-fn is_secret_name(name: &str) -> bool {
-    let matches = |pattern: &Option<Regex>| pattern.as_ref().is_some_and(|it| it.is_match(name));
-    matches(&SECRET_NAME) && !matches(&HARMLESS_NAME)
-}
-
-fn variable_for(name: &str) -> String {
-    let name = name.trim_start_matches('-');
-    name.replace(['-', '.'], "_").to_ascii_uppercase()
-}
-
-/// Whether a value can be recognised anywhere. Emulators are given secrets such as `test`, which reports also have as words and numbers.
-fn is_distinctive(value: &str) -> bool {
-    let letters = value.chars().filter(char::is_ascii_alphabetic).count();
-    match letters {
-        0 => false,
-        _ if letters == value.len() => letters > 10,
-        _ => value.len() > 5,
-    }
+    of_urls: Vec<Secret>,
+    commands: Vec<ShellCommand>,
+    masks: Masks,
+    masks_of_log: Masks,
 }
 
 /// The passwords of the URLs in a text, each after its `://user:`.
@@ -112,279 +117,221 @@ fn passwords(text: &str) -> Vec<(&str, &str)> {
     found.map(|[before, value]| (before, value)).collect()
 }
 
-/// The `NAME=value`, `--name value` and `Bearer value` in a text, each as its name, the text before the value, and the value.
-fn assignments(text: &str) -> Vec<(String, &str, &str)> {
-    static PATTERNS: LazyLock<Vec<Regex>> = LazyLock::new(|| {
-        let starts = [
-            r"(?<name>[A-Za-z_][\w.-]*)=",
-            r"(?<name>--[A-Za-z][\w-]*) +",
-            r"(?<name>Bearer) +",
-        ];
-        let patterns = starts.iter().map(|it| Regex::new(&format!("{it}{VALUE}")));
-        patterns.flatten().collect()
-    });
-    let mut found = Vec::new();
-    for pattern in PATTERNS.iter() {
-        let mut from = 0;
-        while let Some(captures) = pattern.captures_at(text, from)
-            && let Some((name, value)) = captures.name("name").zip(captures.name("value"))
-        {
-            // The value may hold further ones, as in `--env=TOKEN=x`.
-            from = value.start();
-            let unquoted = ['\'', '"'].into_iter().find_map(|mark| {
-                let inner = value.as_str().strip_prefix(mark)?.strip_suffix(mark)?;
-                Some((value.start() + 1, inner))
-            });
-            let (start, inner) = unquoted.unwrap_or((value.start(), value.as_str()));
-            let is_computed = !value.as_str().starts_with('\'') && inner.starts_with(['$', '`']);
-            let is_next_option = name.as_str().starts_with("--") && inner.starts_with('-');
-            if let Some(before) = text.get(name.start()..start)
-                && !is_computed
-                && !is_next_option
-            {
-                let variable = variable_for(name.as_str()).replace("BEARER", "BEARER_TOKEN");
-                found.push((variable, before, inner));
-            }
-        }
-    }
-    found
+/// The query of an HTTP URL.
+fn query(text: &str) -> Option<&str> {
+    let (address, query) = text.split_once('?')?;
+    let is_url = address.starts_with("http://") || address.starts_with("https://");
+    Some(query).filter(|it| is_url && !it.is_empty())
+}
+
+/// Each value of a command line, after the option before it, if there is one.
+fn options(words: &[String]) -> impl Iterator<Item = (&str, &str)> {
+    let earlier = std::iter::once("").chain(words.iter().map(String::as_str));
+    earlier.zip(words).map(|(earlier, word)| {
+        let joined = word.split_once('=').filter(|it| it.0.starts_with("--"));
+        joined.unwrap_or((earlier, word))
+    })
+}
+
+/// `name`, or else the first of `name_2`, `name_3` and so on that is free.
+fn free_name(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
+    let numbered = (2..).map(|number| format!("{name}_{number}"));
+    let mut names = std::iter::once(name.to_owned()).chain(numbered);
+    names.find(|it| !is_taken(it)).unwrap_or_default()
+}
+
+/// A variable of the user's shell that has this value.
+fn exported_as<'e>(value: &str, environment: &'e Environment) -> Option<&'e String> {
+    let is_name = |name: &str| {
+        name.chars()
+            .all(|it| it.is_ascii_alphanumeric() || it == '_')
+    };
+    let mut variables = environment.iter().filter(|_| is_distinctive(value));
+    let (name, _) = variables.find(|it| it.1 == value && is_name(it.0))?;
+    Some(name)
 }
 
 impl Secrets {
-    fn of(words: &[String], environment: &BTreeMap<String, String>) -> Self {
+    fn of(words: &[String], environment: &Environment) -> Self {
         let mut secrets = Self::default();
-        let mut add = |name: &str, before: &str, value: &str, after| {
-            secrets.add(name, (before, value, after), environment);
-        };
+        let (mut values, mut others) = (Values::default(), Vec::new());
+        for (option, value) in options(words) {
+            match COMMAND_OPTIONS.iter().find(|it| it.0 == option) {
+                Some(&(option, name)) => {
+                    values.add_command(value, environment);
+                    secrets.add_command((option, name), value, environment);
+                }
+                None if option == "--secret-key" => secrets.add_if_distinctive(value),
+                None => others.push(value),
+            }
+        }
         // An endpoint may also come from the environment.
         for text in words.iter().chain(environment.values()) {
             for (before, password) in passwords(text) {
                 if !password.trim_start_matches(['"', '\'']).starts_with('$') {
-                    add(URL_VARIABLE, before, password, "@");
+                    secrets.add_of_url("URL_PASSWORD", (before, password, "@"), environment);
                 }
             }
         }
-        // A secret is either inside a word, such as a start command, or is the word after an option.
-        let pairs = words.iter().zip(words.iter().skip(1));
-        for (option, value) in pairs.filter(|it| it.0.starts_with("--") && !it.1.starts_with('-')) {
-            if !option.contains('=') && is_secret_name(&variable_for(option)) {
-                add(&variable_for(option), "", value, "");
-            }
+        for query in others.iter().copied().filter_map(query) {
+            secrets.add_of_url("URL_QUERY", ("?", query, ""), environment);
         }
-        for (name, before, value) in words.iter().flat_map(|it| assignments(it)) {
-            if is_secret_name(&name) && !SWITCHES.contains(&value.to_lowercase().as_str()) {
-                add(&name, before, value, "");
-            }
+        // Reports need the other options, such as the name of a target.
+        values.remove_those_in(&others);
+        for value in values.unlike_words() {
+            secrets.masks.extend(masks_of(value, MASK));
         }
-        // The user's shell has put these into a command, or the command's own shell will.
-        for (name, value) in environment {
-            let is_used = |word: &String| word.contains(name) || word.contains(value);
-            if is_distinctive(value)
-                && words.iter().any(is_used)
-                && is_secret_name(&variable_for(name))
-            {
-                add(&variable_for(name), "", value, "");
-            }
+        secrets.masks_of_log = values.masks_of_log(MASK);
+        secrets.masks_of_log.extend_from_slice(&secrets.masks);
+        for masks in [&mut secrets.masks, &mut secrets.masks_of_log] {
+            masks.sort_by_key(|it| (Reverse(it.0.len()), it.0.clone()));
+            masks.dedup();
         }
-        secrets
-            .all
-            .sort_by_key(|it| Reverse((it.value.len(), it.before.len())));
-        secrets.masks = secrets.all.iter().flat_map(masks_of).collect();
-        secrets.masks.dedup();
         secrets
     }
 
-    fn add(
+    fn add_command(
+        &mut self,
+        (option, name): (&'static str, &str),
+        text: &str,
+        environment: &Environment,
+    ) {
+        let placeholder = |name: &str| format!("\"${name}\"");
+        let is_taken = |name: &str| {
+            let mut earlier = self.commands.iter();
+            earlier.any(|it| it.placeholder == placeholder(name))
+        };
+        // The log of a CI job does not show the variables that its shell has put into the command.
+        let mut values = Values::default();
+        values.add_command(text, &Environment::new());
+        let exported = values.possible_secrets().filter_map(|value| {
+            Some(Secret {
+                before: String::new(),
+                value: value.to_owned(),
+                after: "",
+                variable: exported_as(value, environment)?.clone(),
+            })
+        });
+        let mut exported = Vec::from_iter(exported);
+        exported.sort_by_key(|it| Reverse(it.value.len()));
+        self.commands.push(ShellCommand {
+            option,
+            text: text.to_owned(),
+            placeholder: placeholder(&free_name(name, is_taken)),
+            shown: sanitised(&quote(text, &exported)),
+        });
+    }
+
+    fn add_if_distinctive(&mut self, value: &str) {
+        if is_distinctive(value) {
+            self.masks.extend(masks_of(value, MASK));
+        }
+    }
+
+    fn add_of_url(
         &mut self,
         name: &str,
         (before, value, after): (&str, &str, &'static str),
-        environment: &BTreeMap<String, String>,
+        environment: &Environment,
     ) {
-        let variable = self.variable(name, value, environment);
-        let mut push = |before: &str, after| {
-            self.all.push(Secret {
-                before: before.to_owned(),
-                value: value.to_owned(),
-                after,
-                variable: variable.clone(),
-            });
+        // A command must not be handed a different secret.
+        let is_taken = |name: &str| {
+            let chosen = self.of_urls.iter().map(|it| (&it.variable, &it.value));
+            chosen
+                .chain(environment)
+                .any(|it| it.0 == name && it.1 != value)
         };
-        if !before.is_empty() && !value.is_empty() {
-            push(before, after);
+        let variable = exported_as(value, environment).cloned();
+        let secret = Secret {
+            before: before.to_owned(),
+            value: value.to_owned(),
+            after,
+            variable: variable.unwrap_or_else(|| free_name(name, is_taken)),
+        };
+        for value in [value, &percent_decode_str(value).decode_utf8_lossy()] {
+            let masks = masks_of(&secret.in_context(value), &secret.in_context(MASK));
+            self.masks.extend(masks);
+            self.add_if_distinctive(value);
         }
-        if is_distinctive(value) {
-            push("", "");
-        }
+        self.of_urls.push(secret);
     }
 
-    /// A variable that has this value already, or else one that has no other: a command must not be handed a different secret.
-    fn variable(&self, name: &str, value: &str, environment: &BTreeMap<String, String>) -> String {
-        let exported = environment.iter();
-        let exported = exported.filter(|it| *it.0 == variable_for(it.0) && is_secret_name(it.0));
-        let chosen = self.all.iter().map(|it| (&it.variable, &it.value));
-        let known = Vec::from_iter(chosen.chain(exported));
-        let with_value = known.iter().filter(|it| it.1 == value);
-        if let Some((variable, _)) = with_value.min_by_key(|it| it.0 != name) {
-            return (*variable).clone();
-        }
-        let numbered = (2..).map(|number| format!("{name}_{number}"));
-        let mut names = std::iter::once(name.to_owned()).chain(numbered);
-        let free = names.find(|name| known.iter().all(|it| it.0 != name));
-        free.unwrap_or_default()
-    }
-
-    fn hide<'t>(&self, text: &'t str) -> Cow<'t, str> {
-        let mut text = Cow::Borrowed(text);
-        for (written, masked) in &self.masks {
-            if text.contains(written) {
-                text = text.replace(written, masked).into();
+    fn quote(&self, text: &str) -> String {
+        // Two builds may have the same command, and then one variable.
+        let mut commands = Vec::from_iter(&self.commands);
+        commands.sort_by_key(|it| it.option != "--start-cmd");
+        for command in commands {
+            let joined = format!("{}=", command.option);
+            let before = text.strip_suffix(&command.text);
+            if let Some(before) = before.filter(|it| it.is_empty() || *it == joined) {
+                return format!("{before}{}", command.placeholder);
             }
         }
-        text
+        quote(text, &self.of_urls)
     }
 
-    fn quote(&self, text: &str, quote_plain: fn(&str) -> String) -> String {
-        let found = self.all.iter().find_map(|secret| {
-            let (head, tail) = text.split_once(&secret.in_context(&secret.value))?;
-            Some((secret, head, tail))
+    fn for_terminal(&self, text: &str) -> String {
+        let text = hide(text, &self.masks);
+        let lines = text.split_inclusive('\n').map(|line| {
+            // GitHub stores an annotation, as a file would.
+            let commands = self.commands.iter().filter(|_| !line.starts_with("::"));
+            commands.fold(line.to_owned(), |line, it| {
+                line.replace(&it.placeholder, &it.shown)
+            })
         });
-        let Some((secret, head, tail)) = found else {
-            return quote_plain(text);
-        };
-        let side = |text: String| match text.is_empty() {
-            true => text,
-            false => self.quote(&text, quote_plain),
-        };
-        let mark = secret.quotation_mark();
-        format!(
-            "{}\"${}\"{}",
-            side(format!("{head}{}{mark}", secret.before)),
-            secret.variable,
-            side(format!("{mark}{}{tail}", secret.after))
-        )
+        lines.collect()
     }
+}
+
+fn hide<'t, 'm>(
+    text: &'t str,
+    masks: impl IntoIterator<Item = &'m (String, String)>,
+) -> Cow<'t, str> {
+    let mut text = Cow::Borrowed(text);
+    for (written, masked) in masks {
+        if text.contains(written) {
+            text = text.replace(written, masked).into();
+        }
+    }
+    text
+}
+
+/// Quotes one shell argument, with the variable of each secret in its place.
+fn quote(text: &str, secrets: &[Secret]) -> String {
+    let found = secrets.iter().find_map(|secret| {
+        let (head, tail) = text.split_once(&secret.in_context(&secret.value))?;
+        Some((secret, head, tail))
+    });
+    let Some((secret, head, tail)) = found else {
+        return quote_plain(text);
+    };
+    let side = |text: String| match text.is_empty() {
+        true => text,
+        false => quote(&text, secrets),
+    };
+    format!(
+        "{}\"${}\"{}",
+        side(format!("{head}{}", secret.before)),
+        secret.variable,
+        side(format!("{}{tail}", secret.after))
+    )
 }
 
 /// A secret as plain text, JSON, HTML and XML have it, each with its replacement.
-fn masks_of(secret: &Secret) -> Vec<(String, String)> {
+fn masks_of(secret: &str, masked: &str) -> impl Iterator<Item = (String, String)> + use<> {
     let html = |text: &str| maud::html! { (text) }.into_string();
-    let forms = |text: String| {
+    let forms = |text: &str| {
         let json = text.replace('\\', r"\\").replace('"', "\\\"");
         let json = json.replace('\n', r"\n").replace('\t', r"\t");
-        [json, html(&text).replace('\'', "&apos;"), html(&text), text]
+        [
+            json,
+            html(text).replace('\'', "&apos;"),
+            html(text),
+            text.to_owned(),
+        ]
     };
-    let decoded = percent_decode_str(&secret.value).decode_utf8_lossy();
-    let values = [secret.value.as_str(), &decoded].into_iter();
-    let values = values.filter(|it| !secret.before.is_empty() || is_distinctive(it));
-    let masked = forms(secret.in_context(MASK));
-    values
-        .flat_map(|it| forms(secret.in_context(it)).into_iter().zip(masked.clone()))
-        .collect()
+    forms(secret).into_iter().zip(forms(masked))
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::shell::quote_plain;
-
-    fn secrets(words: &[&str], environment: &[(&str, &str)]) -> Secrets {
-        let words = Vec::from_iter(words.iter().map(ToString::to_string));
-        let environment = environment.iter().map(|it| (it.0.into(), it.1.into()));
-        Secrets::of(&words, &environment.collect())
-    }
-
-    #[test]
-    fn secrets_are_masked_in_text_and_become_variables_in_commands() {
-        for (word, hidden, quoted) in [
-            (
-                "http://me:pw@h:1",
-                "http://me:***@h:1",
-                r#"http://me:"$URL_PASSWORD"@h:1"#,
-            ),
-            (
-                "http://me:a/b@c@h",
-                "http://me:***@h",
-                r#"http://me:"$URL_PASSWORD"@h"#,
-            ),
-            (
-                "API_KEY=x run",
-                "API_KEY=*** run",
-                r#"'API_KEY='"$API_KEY"' run'"#,
-            ),
-            (
-                "PGPASSWORD='a b' run",
-                "PGPASSWORD='***' run",
-                r#""PGPASSWORD='""$PGPASSWORD""' run""#,
-            ),
-            (
-                r"TOKEN=a\;b run",
-                "TOKEN=*** run",
-                r#""TOKEN='""$TOKEN""' run""#,
-            ),
-            (
-                "run -e 'TOKEN=x' -e 'B=1'",
-                "run -e 'TOKEN=***' -e 'B=1'",
-                r#""run -e 'TOKEN=""$TOKEN""' -e 'B=1'""#,
-            ),
-            (
-                "run --env=TOKEN=x",
-                "run --env=TOKEN=***",
-                r#"'run --env=TOKEN='"$TOKEN""#,
-            ),
-            (
-                "run -v --db-password x",
-                "run -v --db-password ***",
-                r#"'run -v --db-password '"$DB_PASSWORD""#,
-            ),
-            (
-                "http://h/?a=1&token=x&b=2",
-                "http://h/?a=1&token=***&b=2",
-                r#"'http://h/?a=1&token='"$TOKEN"'&b=2'"#,
-            ),
-        ] {
-            let secrets = secrets(&[word], &[]);
-            assert_eq!(secrets.hide(word), hidden);
-            assert_eq!(secrets.quote(word, quote_plain), quoted);
-            assert_eq!(secrets.hide(quoted), quoted);
-        }
-    }
-
-    #[test]
-    fn what_is_no_secret_stays() {
-        for word in [
-            "TOKEN=\"$TOKEN\" SECRET=$(cat file) run --auth --port {port}",
-            "DISABLE_AUTH=true TOKEN_FILE=/run/token-1 SORT_KEY=created_at MONKEY=1a2b3c4d run",
-            "http://host:8000/a@b http://me@host http://me:$PASSWORD@host http://host:{port}/a@b",
-        ] {
-            assert_eq!(secrets(&[word], &[]).hide(word), word);
-        }
-        let words = ["--secret-key", "test", "AWS_SECRET_ACCESS_KEY=lookback run"];
-        assert_eq!(secrets(&words, &[]).hide("lookback test"), "lookback test");
-    }
-
-    #[test]
-    fn a_distinctive_secret_is_masked_wherever_it_is_repeated() {
-        let words = [
-            "TOKEN='a\"b&c<d' run $MY_SECRET",
-            "http://me:open%20sesame@h",
-        ];
-        let secrets = secrets(&words, &[("MY_SECRET", "hunter2")]);
-        let text = r#"a"b&c<d a\"b&c<d a&quot;b&amp;c&lt;d open sesame hunter2"#;
-        assert_eq!(secrets.hide(text), "*** *** *** *** ***");
-    }
-
-    #[test]
-    fn a_variable_never_stands_for_two_values() {
-        let words = ["TOKEN=a", "TOKEN=b", "http://me:word-1@h", "--with=word-1"];
-        let secrets = secrets(&words, &[("TOKEN", "real"), ("CI_PASSWORD", "word-1")]);
-        assert_eq!(
-            words.map(|it| secrets.quote(it, quote_plain)),
-            [
-                r#"'TOKEN='"$TOKEN_2""#,
-                r#"'TOKEN='"$TOKEN_3""#,
-                r#"http://me:"$CI_PASSWORD"@h"#,
-                r#"'--with='"$CI_PASSWORD""#
-            ]
-        );
-    }
-}
+mod tests;

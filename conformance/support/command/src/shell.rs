@@ -3,9 +3,9 @@
 use std::env;
 use std::path::{Path, PathBuf};
 
-/// Quotes text as one shell argument. A secret becomes a variable, such as `"$TOKEN"`.
+/// Quotes text as one shell argument. A secret becomes a variable, and so does a start command: `"$START_CMD"`.
 pub fn quote(text: &str) -> String {
-    crate::secrets::quote_with_variables(text, quote_plain)
+    crate::secrets::quote_with_variables(text)
 }
 
 pub(crate) fn quote_plain(text: &str) -> String {

@@ -62,7 +62,7 @@ pub(crate) fn repeat_those_of(report: &str) {
 }
 
 /// A JSON report with the member `warnings`, if there are any and it lacks that.
-pub fn json_with_warnings(report: &str) -> Cow<'_, str> {
+pub(crate) fn json_with_warnings(report: &str) -> Cow<'_, str> {
     let all = warnings();
     let lacks_them = || matches!(serde_json::from_str(report), Ok(Report { warnings: None }));
     // Parsing the whole report would lose the order of its members.

@@ -49,7 +49,8 @@ fn unpacked(release: &str) -> TempDir {
                 _ if path.is_dir() => copy(&path, &to.join(name)),
                 // The data files of an export are gzipped by their format.
                 Some(plain) if !from.ends_with("data") => {
-                    let packed = flate2::read::GzDecoder::new(std::fs::File::open(path).unwrap());
+                    let packed =
+                        flate2::read::MultiGzDecoder::new(std::fs::File::open(path).unwrap());
                     std::fs::write(to.join(plain), std::io::read_to_string(packed).unwrap())
                         .unwrap();
                 }
@@ -119,7 +120,7 @@ fn open(folder: &Path, name: &str) -> Option<String> {
             let written = report_json::render(&report, &Outcome::of(&report), None, None, None);
             let mut written: Value = written.parse().unwrap();
             // These members are conclusions, which each release draws anew.
-            for name in ["outcome", "causes"] {
+            for name in ["outcome", "causes", "stories"] {
                 written[name] = value(&path)[name].take();
             }
             return Some(written.to_string());
@@ -163,7 +164,13 @@ fn open(folder: &Path, name: &str) -> Option<String> {
                 Corpus::default(),
             );
             store.restore_cases(&mut empty).unwrap();
-            assert_eq!(store.verdicts().len(), state.cases.len());
+            let is_judged = |id: &str| store.verdicts().iter().any(|it| it.id == id);
+            // A case that waits goes on with the text that the file carries.
+            let waiting = empty
+                .cases
+                .iter()
+                .filter(|it| !it.is_placeholder() && !is_judged(&it.id));
+            assert_eq!(store.verdicts().len() + waiting.count(), state.cases.len());
             assert_eq!(store.state(), state);
         }
         "case.json" => {

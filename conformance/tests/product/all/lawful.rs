@@ -4,6 +4,7 @@
 
 mod cases;
 mod items;
+mod late_listing;
 
 use clap::ValueEnum;
 use lookback_cases::case::Case;

@@ -21,6 +21,7 @@ mod output_files;
 mod ownership;
 mod partial_features;
 mod redirects;
+mod shared_clock;
 pub mod slow_service;
 pub mod stand_in;
 pub mod started;

@@ -1,4 +1,6 @@
-//! The files of a run: no earlier report stands for it, the user's files lose nothing, and reports have its warnings but no secrets.
+//! The files of a run: no earlier report stands for it, the user's files lose nothing, and reports have its warnings.
+
+mod secrets;
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -13,18 +15,35 @@ use crate::program::{CommandOutput, lookback, program, run_to_end};
 const CHECK_ARGS: &str = "check --in-process --case restore/answer-says-creating";
 const REPORTS: &str = "--json r.json --junit r.xml --html r.html";
 
-/// What an earlier run has left.
-const EARLIER: [(&str, &str); 6] = [
-    ("r.json", r#"{"earlier": "pass"}"#),
+/// The reports that an earlier run has left, and a repair which says that nothing differs.
+const EARLIER: [(&str, &str); 5] = [
+    ("r.json", r#"{"generator": "Lookback", "earlier": "pass"}"#),
     (
         "r.xml",
-        "<?xml version=\"1.0\"?><testsuites name=\"earlier\"/>",
+        r#"<?xml version="1.0"?><testsuites name="lookback earlier"/>"#,
     ),
-    ("r.html", "<!DOCTYPE html><p>earlier"),
-    ("badge.json", r#"{"earlier": "green"}"#),
-    ("lines.jsonl", "{\"earlier\": 1}\n"),
+    (
+        "r.html",
+        r#"<!DOCTYPE html><html lang="en"><head><meta name="generator" content="Lookback">"#,
+    ),
+    (
+        "badge.json",
+        r#"{"schemaVersion": 1, "label": "lookback", "message": "earlier"}"#,
+    ),
     ("empty.jsonl", ""),
 ];
+/// What no run may change.
+const OF_USER: [(&str, &str); 4] = [
+    ("package.json", r#"{"name": "my-emulator"}"#),
+    ("pom.xml", r#"<?xml version="1.0"?><project/>"#),
+    ("index.html", "<!DOCTYPE html><p>mine"),
+    ("lines.jsonl", "{\"version\":2,\"lookback\":\"0.10.0\"}\n"),
+];
+
+/// A file that an earlier release has written.
+fn stored(name: &str) -> String {
+    format!("{}/tests/compatibility/{name}", env!("CARGO_MANIFEST_DIR"))
+}
 
 fn run(folder: &Path, line: &str) -> CommandOutput {
     run_to_end(
@@ -36,7 +55,7 @@ fn run(folder: &Path, line: &str) -> CommandOutput {
 
 fn folder_of_earlier_run() -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
-    for (name, text) in EARLIER {
+    for (name, text) in EARLIER.into_iter().chain(OF_USER) {
         fs::write(folder.path().join(name), text).unwrap();
     }
     folder
@@ -44,7 +63,7 @@ fn folder_of_earlier_run() -> tempfile::TempDir {
 
 /// Asserts that the files which the command line names are no longer those of the earlier run, and that all others are.
 fn assert_only_named_files_are_gone(folder: &Path, line: &str) {
-    for (name, text) in EARLIER {
+    for (name, text) in EARLIER.into_iter().chain(OF_USER) {
         let is_left = fs::read_to_string(folder.join(name)).is_ok_and(|it| it == text);
         assert_eq!(is_left, !line.contains(name), "{name} after {line}");
     }
@@ -58,28 +77,181 @@ fn serve(options: &str) -> String {
 }
 
 #[test]
-fn a_run_that_fails_early_leaves_no_earlier_output() {
+fn a_run_that_fails_early_leaves_no_earlier_report() {
+    let no_service = "--start-cmd 'false {port}'";
     for line in [
-        &format!("check --corpus absent {REPORTS} --badge badge.json --record lines.jsonl"),
-        &format!("check --endpoint '' --no-such-option {REPORTS}"),
-        &format!("check --badge . {REPORTS}"),
-        &format!("explore --endpoint model --corpus absent {REPORTS}"),
-        &format!("soak --expectations absent {REPORTS} --history=lines.jsonl"),
-        &format!("bench --report absent {REPORTS}"),
-        &format!("drill --table absent {REPORTS}"),
-        "verify-export absent --against absent --repair lines.jsonl --json r.json",
-        "verify-export absent --against absent --repair empty.jsonl",
+        &format!("check --case restore/all-items {no_service} {REPORTS} --badge badge.json"),
+        &format!("explore {no_service} {REPORTS}"),
+        &format!("soak {no_service} {REPORTS}"),
+        &format!("bench {no_service} --json r.json --html r.html"),
+        &format!(
+            "drill --table absent --endpoint {} {REPORTS}",
+            crate::closed_port::url()
+        ),
+        "verify-export absent --against absent --repair empty.jsonl --json r.json",
         "history check absent --html r.html",
         "compare absent absent --html r.html",
-        "rehearse --seeds none --save r.json -- true",
-        "simulate --plan absent --json r.json --html r.html",
-        "simulate merge absent --json r.json",
     ] {
         let folder = folder_of_earlier_run();
         let output = run(folder.path(), line);
         assert_eq!(output.status, Some(2), "{line}: {}", output.err);
         assert_only_named_files_are_gone(folder.path(), line);
     }
+}
+
+#[test]
+fn a_rejected_command_changes_no_file() {
+    let aws = format!(
+        "--aws --region us-east-1 --endpoint {}",
+        crate::closed_port::url()
+    );
+    for line in [
+        format!("check --in-process {REPORTS} --badge badge.json --budgt 3"),
+        format!("check --case no/such-case {REPORTS}"),
+        format!("check --badge . {REPORTS}"),
+        format!("check --case restore/all-items {aws} {REPORTS}"),
+        format!("check --case restore/all-items --baseline-endpoint http://127.0.0.1:1 {REPORTS}"),
+        format!("explore --endpoint model --regressions r.json/none {REPORTS}"),
+        format!("explore --steps 1 {aws} {REPORTS}"),
+        format!("soak --profile absent {REPORTS}"),
+        "bench --only nothing --endpoint http://127.0.0.1:1 --json r.json --html r.html".to_owned(),
+        format!("bench --report absent {REPORTS}"),
+        format!("drill --table absent {aws} {REPORTS}"),
+        "verify-export absent --against absent --parts p --shard 0/1 --json r.json".to_owned(),
+    ] {
+        let folder = folder_of_earlier_run();
+        let output = run(folder.path(), &line);
+        assert_eq!(output.status, Some(2), "{line}: {}", output.err);
+        assert_only_named_files_are_gone(folder.path(), "");
+    }
+}
+
+#[test]
+fn a_run_overwrites_no_file_of_the_user_and_no_recording() {
+    for line in [
+        format!("{CHECK_ARGS} --json package.json --html r.html"),
+        format!("{CHECK_ARGS} --badge package.json"),
+        format!("{CHECK_ARGS} --junit pom.xml"),
+        format!("{CHECK_ARGS} --html index.html"),
+        format!("{CHECK_ARGS} --json lines.jsonl"),
+        format!("{CHECK_ARGS} --record lines.jsonl --json r.json"),
+        "soak --history lines.jsonl".to_owned(),
+        "verify-export absent --against absent --repair lines.jsonl".to_owned(),
+        "rehearse --save package.json -- true".to_owned(),
+        "simulate --json package.json".to_owned(),
+    ] {
+        let folder = folder_of_earlier_run();
+        let output = run(folder.path(), &line);
+        assert_eq!(output.status, Some(2), "{line}: {}", output.err);
+        assert!(
+            output.err.contains("would overwrite"),
+            "{line}: {}",
+            output.err
+        );
+        assert_only_named_files_are_gone(folder.path(), "");
+    }
+}
+
+/// A cheap line of each command that writes reports, and their forms.
+fn commands() -> Vec<(String, &'static [&'static str])> {
+    let (all, report) = (&["json", "junit", "html"][..], stored("report.json"));
+    vec![
+        (CHECK_ARGS.to_owned(), &["json", "junit", "html", "badge"]),
+        (
+            format!(
+                "check --replay {}",
+                stored("dfaa9eaf/recording-of-a-loss.jsonl.gz")
+            ),
+            all,
+        ),
+        (
+            "explore --endpoint model --focus items --steps 1".to_owned(),
+            all,
+        ),
+        (
+            "soak --seconds 0.1 --clients 1 --profile steady --lacks pitr".to_owned(),
+            all,
+        ),
+        (
+            format!("bench --report {}", stored("dfaa9eaf/bench.json")),
+            &["json", "html"],
+        ),
+        (format!("compare {report} {report}"), &["html"]),
+        (
+            format!("history check {}", stored("history.jsonl")),
+            &["html"],
+        ),
+        (
+            format!("verify-export {}", stored("dfaa9eaf/s3/drills")),
+            &["json"],
+        ),
+    ]
+}
+
+#[test]
+fn every_report_has_the_mark_and_one_on_standard_output_is_alone_there() {
+    for (line, forms) in commands() {
+        let folder = folder_of_earlier_run();
+        let options =
+            |forms: &[&str]| String::from_iter(forms.iter().map(|it| format!(" --{it} new.{it}")));
+        run(folder.path(), &format!("{line}{}", options(forms)));
+        // Each of the others has to be replaced, which takes its mark.
+        let (first, others) = forms.split_first().unwrap();
+        let destination = if line.starts_with("verify-export") {
+            ""
+        } else {
+            " -"
+        };
+        let output = run(
+            folder.path(),
+            &format!("{line}{} --{first}{destination}", options(others)),
+        );
+        assert_ne!(output.status, Some(2), "{line}: {}", output.err);
+        match *first {
+            "json" => assert!(
+                output.out.parse::<serde_json::Value>().is_ok(),
+                "{line}: {}",
+                output.out
+            ),
+            _ => assert!(
+                output.out.starts_with("<!DOCTYPE") && output.out.ends_with("</html>"),
+                "{line}"
+            ),
+        }
+        let output = run(folder.path(), &format!("{CHECK_ARGS} --json new.{first}"));
+        assert_eq!(output.status, Some(0), "{line}: {}", output.err);
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_report_that_cannot_be_written_stops_no_other_and_leaves_no_part() {
+    let folder = folder_of_earlier_run();
+    let line = format!("{CHECK_ARGS} {REPORTS} --badge badge.json");
+    // The limit lets only the two short reports through.
+    let script = format!("trap '' XFSZ; ulimit -f 2; exec \"$0\" {line}");
+    let mut shell = Command::new("/bin/sh");
+    shell.env_clear().env("AWS_EC2_METADATA_DISABLED", "true");
+    shell
+        .env("GITHUB_ACTIONS", "true")
+        .env("GITHUB_STEP_SUMMARY", "/dev/full");
+    shell.current_dir(folder.path());
+    let output = run_to_end(shell.args(["-c", &script, env!("CARGO_BIN_EXE_lookback")]));
+    assert_eq!(output.status, Some(2), "{}", output.err);
+    for (name, is_written) in [
+        ("r.json", false),
+        ("r.html", false),
+        ("r.xml", true),
+        ("badge.json", true),
+    ] {
+        let text = fs::read_to_string(folder.path().join(name));
+        assert_eq!(text.is_ok(), is_written, "{name}");
+        assert!(!text.unwrap_or_default().contains("earlier"), "{name}");
+        assert_eq!(output.out.contains(name), is_written, "{name}");
+        assert_ne!(output.err.contains(name), is_written, "{name}");
+    }
+    let count = fs::read_dir(folder.path()).unwrap().count();
+    assert_eq!(count, EARLIER.len() + OF_USER.len() - 2);
 }
 
 #[test]
@@ -154,56 +326,6 @@ fn a_warning_is_in_every_form_of_a_report() {
     for name in ["r.xml", "r.html", "again.html"] {
         assert!(read(name).contains(warning), "{name}");
     }
-}
-
-#[test]
-fn no_secret_is_printed_or_written_and_the_printed_command_works() {
-    const SECRET: &str = "dummy-word";
-    let folder = tempfile::tempdir().unwrap();
-    // The service needs its secret, and prints it.
-    let script = format!(
-        "echo \"token $AUTH_TOKEN\" >&2; [ ${{#AUTH_TOKEN}} = {} ] && exec \"$@\"",
-        SECRET.len()
-    );
-    let scripts = tempfile::tempdir().unwrap();
-    let path = scripts.path().join("service");
-    fs::write(&path, script).unwrap();
-    let start = |command: &str| {
-        format!(
-            "--start-cmd \"AUTH_TOKEN={SECRET} sh {} {command}\"",
-            path.display()
-        )
-    };
-    let url = crate::closed_port::url().replace("//", &format!("//me:{SECRET}@"));
-    let case = "check --case restore/answer-says-creating";
-    for line in [
-        format!("{case} {REPORTS} {}", start("false {port}")),
-        format!("{case} {REPORTS} --endpoint ftp://me:{SECRET}@host"),
-        format!("{case} {REPORTS} --endpoint {url}"),
-        format!("check --explain restore/all-items --endpoint {url}"),
-        format!(
-            "soak --seconds 0.1 --clients 1 --history h.jsonl {REPORTS} {}",
-            start(&serve(""))
-        ),
-        format!("{case} --record r.jsonl {REPORTS} {}", start(&serve(""))),
-    ] {
-        let output = run(folder.path(), &line);
-        let files = fs::read_dir(folder.path()).unwrap();
-        let files = files.map(|it| fs::read_to_string(it.unwrap().path()).unwrap());
-        for text in files.chain([output.out, output.err]) {
-            assert!(!text.contains(SECRET), "{line}: {text}");
-        }
-    }
-    let report = fs::read_to_string(folder.path().join("r.json")).unwrap();
-    let report: serde_json::Value = report.parse().unwrap();
-    let repeat = report["cases"][0]["repeat"].as_str().unwrap();
-    let mut shell = Command::new("sh");
-    shell.current_dir(folder.path()).env_remove("CARGO");
-    shell.env("AWS_EC2_METADATA_DISABLED", "true");
-    let repeat = repeat.split_once(" check ").unwrap().1;
-    let script = format!("AUTH_TOKEN={SECRET}; \"$0\" check {repeat}");
-    let output = run_to_end(shell.args(["-c", &script, env!("CARGO_BIN_EXE_lookback")]));
-    assert_eq!(output.status, Some(0), "{repeat}: {}", output.err);
 }
 
 /// Runs `line` with `--update-expectations` on a service whose start puts `changed` in the place of that file, as another run would
@@ -296,10 +418,25 @@ fn replacing_a_file_preserves_its_symlink_and_permissions() {
 
 #[test]
 fn a_report_can_go_to_a_pipe() {
-    let line = format!("{CHECK_ARGS} --junit /dev/stdout --json - --html /dev/stderr");
-    let output = lookback(&Vec::from_iter(line.split(' ')));
-    assert!(output.out.contains("<testsuites") && output.out.contains("lookback-report"));
-    assert!(output.err.contains("<!DOCTYPE"));
+    let run = |options| {
+        lookback(&Vec::from_iter(
+            format!("{CHECK_ARGS} {options}").split(' '),
+        ))
+    };
+    let output = run("--junit /dev/stdout --html /dev/stderr");
+    assert!(output.out.starts_with("<?xml") && output.out.ends_with("</testsuites>\n"));
+    assert!(output.err.contains("<!DOCTYPE") && output.err.contains("result"));
+    let output = run("--record -");
+    assert_eq!(
+        output
+            .out
+            .lines()
+            .flat_map(serde_json::from_str::<serde_json::Value>)
+            .count(),
+        2
+    );
+    let output = run("--junit /dev/stdout --json -");
+    assert_eq!((output.status, output.out.as_str()), (Some(2), ""));
 }
 
 #[test]

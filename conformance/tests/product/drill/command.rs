@@ -127,7 +127,7 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
             json!(["orders"])
         );
     }
-    // A drill that does not start must remove the reports of an earlier run, and no other file.
+    // A drill that does not start must remove the reports of an earlier run, and no other file. A plan removes nothing.
     let folder = tempfile::tempdir().unwrap();
     let paths = ["json", "junit", "html"].map(|name| folder.path().join(name));
     let [json, junit, html] = paths.each_ref().map(|it| it.to_str().unwrap());
@@ -141,14 +141,24 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
         .each_ref()
         .map(|it| std::fs::read_to_string(it).unwrap());
     let notes = ["[]", "my notes", ""].map(str::to_owned);
-    for (table, status) in [("absent", 2), ("orders", 3)] {
-        for (texts, remains) in [(&reports, false), (&notes, true)] {
-            for (path, text) in paths.iter().zip(texts) {
-                std::fs::write(path, text).unwrap();
-            }
-            assert_eq!(drill(&["--dry-run", "--table", table]), Some(status));
-            assert_eq!(paths.each_ref().map(|it| it.exists()), [remains; 3]);
+    for (texts, options, status, remains) in [
+        (&reports, &["--table", "absent"][..], 2, false),
+        (&reports, &["--table", "orders", "--dry-run"], 3, true),
+        (
+            &reports,
+            &[
+                "--table", "orders", "--bucket", "drills", "--budget", "0.0001",
+            ],
+            2,
+            true,
+        ),
+        (&notes, &["--table", "orders"], 2, true),
+    ] {
+        for (path, text) in paths.iter().zip(texts) {
+            std::fs::write(path, text).unwrap();
         }
+        assert_eq!(drill(options), Some(status), "{options:?}");
+        assert_eq!(paths.each_ref().map(|it| it.exists()), [remains; 3]);
     }
 
     // A namesake in another region is a copy, not the source.

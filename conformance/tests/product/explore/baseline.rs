@@ -365,7 +365,10 @@ fn the_verdict_comes_first_and_is_in_every_report() {
     assert!(ran.out.starts_with("passed: "), "{}", ran.out);
     let read = |name| std::fs::read_to_string(folder.path().join(name)).unwrap();
     let report: Value = serde_json::from_str(&read("r.json")).unwrap();
-    assert_eq!(report["against_baseline"]["baseline"], serve);
+    assert_eq!(
+        report["against_baseline"]["baseline"],
+        lookback_command::program_of(&serve)
+    );
     assert!(ran.out.contains(&format!("seed {}", report["seed"])));
     assert!(read("r.xml").contains("nothing got worse") && read("r.html").contains("passed"));
 }

@@ -264,7 +264,7 @@ async fn the_check_of_a_history_names_its_failed_restart_its_scope_and_its_page(
         history.as_str(),
     ]);
     let (status, text) = lookback(&soak);
-    let reason = "left out  --restart-cmd failed: `exit 3` exited with status 3\n";
+    let reason = "left out  --restart-cmd failed: `exit` exited with status 3\n";
     assert!(status == 3 && text.contains(reason), "{text}");
 
     let check = [

@@ -36,6 +36,8 @@ async fn a_table_is_compared_and_repaired() {
     // `against_args` is the value of `--against` and any further arguments, separated by `|`.
     // Asserts the exit status, and that the output contains `expected`.
     let verify = |first: &str, against_args: &str, status, expected: &str| {
+        // No run replaces an earlier repair.
+        drop(std::fs::remove_file(&repair_file));
         let mut args = vec![
             "verify-export",
             first,

@@ -4,17 +4,17 @@ pub mod args;
 mod values;
 
 use std::convert::Infallible;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 use lookback_account::shared_bucket::BucketLocation;
 use lookback_client::Target;
+use lookback_client::clock::shared::{self as shared_clock, ClockUse, cleaning_up};
 use lookback_client::credentials::{CredentialCache, credentials};
 use lookback_client::environment::Environment;
 use lookback_command::{
-    CommandError, INTERRUPTED, listen, print, print_diagnostic, quote, sanitised, write,
+    CommandError, INTERRUPTED, listen, print, print_diagnostic, quote, sanitised, write_report,
 };
 use lookback_service::aws::args::AwsArgs;
 use lookback_service::connection::{At, users_region};
@@ -54,9 +54,10 @@ async fn run_drill(
         lookback_command::warn(&warning);
     }
     if !args.join.is_empty() {
+        lookback_command::accept_options();
         let joined = crate::join(&args.options(), &args.join)?;
         print(&joined.text());
-        write_reports(args, &joined, |_| true)?;
+        write_reports(args, &joined)?;
         return Ok(joined.verdict().exit_status());
     }
     let environment = Environment::of(args.profile_name.as_deref()).await;
@@ -68,12 +69,17 @@ async fn run_drill(
     args.connection.region = region;
     let args = &*args;
     *copy_args = args.of_copy(copy_region)?;
-    let (target, options) = connect(args).await?;
-    let copy_target = match copy_args.as_ref() {
-        Some(copy_args) => connect(copy_args).await?.0,
-        None => target.clone(),
+    let is_only_plan = args.dry_run || (args.aws && !args.i_accept_costs);
+    let plan = match Box::pin(plan(args, copy_args.as_ref())).await {
+        Ok(plan) => plan,
+        Err(error) => {
+            // The report of an earlier drill must not stand for a table that can no longer be restored.
+            if !is_only_plan {
+                lookback_command::accept_options();
+            }
+            return Err(error);
+        }
     };
-    let plan = Plan::across_regions(target, copy_target, options).await?;
     if plan.options.has_no_later_writes && !plan.is_system_backup && plan.ending.is_none() {
         lookback_command::warn("--no-later-writes has no effect without a SYSTEM backup");
     }
@@ -104,6 +110,7 @@ async fn run_drill(
             "this is only the plan, and nothing was changed or checked; add --i-accept-costs to run the drill".to_owned(),
         ));
     }
+    lookback_command::accept_options();
     let sweep = sweep_commands(args, copy_args.as_ref(), plan.name());
     let drill = Drill::new(plan);
     let bar = ProgressBar::new_spinner();
@@ -128,7 +135,10 @@ async fn run_drill(
             "the copy and the exports are kept: run the same command again to go on with them",
         );
     }
-    write_reports(args, &report, |_| true)?;
+    write_reports(args, &report)?;
+    if let Some(why) = shared_clock::why_stopped(args.connection.endpoint.as_deref()) {
+        return Err(CommandError(why));
+    }
     Ok(if is_interrupted {
         INTERRUPTED
     } else {
@@ -136,18 +146,24 @@ async fn run_drill(
     })
 }
 
-fn write_reports(
-    args: &DrillArgs,
-    report: &Report,
-    is_wanted: fn(&Path) -> bool,
-) -> Result<(), CommandError> {
+async fn plan(args: &DrillArgs, copy_args: Option<&DrillArgs>) -> Result<Plan, CommandError> {
+    let (target, options) = connect(args).await?;
+    let copy_target = match copy_args {
+        Some(copy_args) => connect(copy_args).await?.0,
+        None => target.clone(),
+    };
+    Plan::across_regions(target, copy_target, options).await
+}
+
+fn write_reports(args: &DrillArgs, report: &Report) -> Result<(), CommandError> {
     for (path, text) in [
         (&args.json, report.json()),
         (&args.junit, report.junit()?),
         (&args.html, report.html()),
     ] {
-        let mut wanted = path.iter().filter(|path| is_wanted(path));
-        wanted.try_for_each(|path| write(path, &text))?;
+        if let Some(path) = path {
+            write_report(path, &text)?;
+        }
     }
     Ok(())
 }
@@ -166,7 +182,7 @@ async fn connect(args: &DrillArgs) -> Result<(Arc<dyn Target>, Options), Command
             connection.session_token.clone(),
         ));
         let url = connection.endpoint.as_deref().unwrap_or_default();
-        let endpoint = connection.connect(url, "endpoint").await?;
+        let endpoint = connection.connect(url, "endpoint", ClockUse::Wait).await?;
         return Ok((Arc::new(endpoint), options));
     }
     let aws = AwsArgs {
@@ -193,8 +209,10 @@ async fn execute(
     bar.suspend(|| print_diagnostic(&format!("if this drill is killed, clean up with: {sweep}")));
     let mut is_interrupted = false;
     let interrupt = async {
-        signals.next().await;
-        is_interrupted = true;
+        tokio::select! {
+            () = signals.next() => is_interrupted = true,
+            _ = shared_clock::until_stopped(args.connection.endpoint.as_deref()) => return,
+        }
         if !args.keep && args.resume.is_none() {
             bar.suspend(|| print_diagnostic("interrupted: a restore or an export has to end before it can be deleted; a second Ctrl-C stops at once"));
         }
@@ -202,13 +220,11 @@ async fn execute(
     let mut report = drill.run(interrupt).await;
     bar.suspend(|| print(&report.findings_text()));
     if !args.keep && !drill.can_resume(&report) {
-        // A kill during the clean-up must not take the findings with it. A stream cannot be written twice, and an error
-        // recurs when the reports are written again.
+        // A kill during the clean-up must not take the findings with it. An error recurs when the reports are written again.
         let mut unfinished = report.clone();
         let clean_up = Check::new("clean-up", Status::Error, "it has not ended");
         unfinished.checks.push(clean_up);
-        let is_file = |path: &Path| !path.exists() || (path.is_file() && !path.starts_with("/dev"));
-        drop(write_reports(args, &unfinished, is_file));
+        drop(write_reports(args, &unfinished));
         let second_signal = async {
             if !is_interrupted {
                 signals.next().await;
@@ -220,7 +236,7 @@ async fn execute(
             signals.next().await;
         };
         tokio::select! {
-            () = drill.clean_up(&mut report) => {}
+            () = cleaning_up(args.connection.endpoint.as_deref(), drill.clean_up(&mut report)) => {}
             () = second_signal => {
                 report.add_check("clean-up", Status::Error, "interrupted");
             }

@@ -1,6 +1,7 @@
 //! `lookback history check`: checks a recorded history against a contract, which is a set of consistency guarantees.
 
 use std::num::NonZeroUsize;
+use std::path::Path;
 use std::thread::available_parallelism;
 
 use lookback_checker::history::Entry;
@@ -9,7 +10,7 @@ use lookback_checker::picture::Meta;
 use lookback_checker::trace::Builder;
 use lookback_checker::verdict::{Remark, Rule};
 use lookback_checker::{Contract, picture};
-use lookback_command::{CommandError, print, print_diagnostic};
+use lookback_command::{CommandError, print, write_report};
 
 use lookback_checker::conclusion::Conclusion;
 use lookback_verdict::run_summary::RunSummary;
@@ -22,32 +23,40 @@ use crate::args::CheckHistoryArgs;
 /// # Errors
 /// The history or the contract cannot be read, or the HTML page cannot be written.
 pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
+    lookback_command::accept_options();
     let (checked, conclusion) = check_history(args)?;
-    if let (Some(path), Some(violation)) = (&args.html, checked.verdict.violations.first()) {
-        let meta = Meta {
-            title: "Lookback: a violation".to_owned(),
-            target: checked.header.target.clone(),
-            contract: Some(checked.contract.name.clone()),
-            command: checked.header.command.clone(),
-            history: Some(file::name(&args.file)),
-        };
-        lookback_command::write(path, &picture::html(violation, &meta))?;
-    } else if let Some(path) = &args.html {
-        let details = shown::text(&checked, &conclusion, 0, false);
-        lookback_command::write(path, &lookback_page::history::render(&conclusion, &details))?;
-    }
-    print(&if args.json {
-        lookback_command::json_with_warnings(&shown::json(&checked, &conclusion)).into_owned()
+    if args.json {
+        write_report(Path::new("-"), &shown::json(&checked, &conclusion))?;
     } else {
-        shown::text(&checked, &conclusion, args.violations, args.ascii)
-    });
-    match &args.html {
-        // Standard output holds only the JSON document.
-        Some(path) if args.json => print_diagnostic(&format!("wrote {}", path.display())),
-        Some(path) => print(&format!("wrote {}\n", path.display())),
-        None => {}
+        print(&shown::text(
+            &checked,
+            &conclusion,
+            args.violations,
+            args.ascii,
+        ));
+    }
+    if let Some(path) = &args.html
+        && write_report(path, &page(args, &checked, &conclusion))?
+    {
+        print(&format!("wrote {}\n", path.display()));
     }
     Ok(conclusion.status())
+}
+
+/// The first violation as a timeline, or else the conclusion.
+fn page(args: &CheckHistoryArgs, checked: &CheckedHistory, conclusion: &Conclusion) -> String {
+    let Some(violation) = checked.verdict.violations.first() else {
+        let details = shown::text(checked, conclusion, 0, false);
+        return lookback_page::history::render(conclusion, &details);
+    };
+    let meta = Meta {
+        title: "Lookback: a violation".to_owned(),
+        target: checked.header.target.clone(),
+        contract: Some(checked.contract.name.clone()),
+        command: checked.header.command.clone(),
+        history: Some(file::name(&args.file)),
+    };
+    picture::html(violation, &meta)
 }
 
 fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion), CommandError> {

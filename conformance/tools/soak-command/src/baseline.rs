@@ -180,8 +180,10 @@ pub async fn run(
     let took_s = begun.elapsed().as_secs_f64();
     let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
     let comparison = Comparison {
-        baseline: args.baseline.name().unwrap_or_default().to_owned(),
-        change: change.cloned().unwrap_or_default(),
+        baseline: args.baseline.name().unwrap_or_default(),
+        change: change
+            .map(|it| lookback_command::service_name(it))
+            .unwrap_or_default(),
         extent: format!("{}; seed {seed}, {took_s:.0} s", suspects.extent()),
         entries,
         ..Comparison::default()

@@ -150,7 +150,7 @@ impl Started {
             (recorded, took_s)
         };
         let owned = Vec::from_iter(&soak_target.owned);
-        let (result, completion) = supervise(&owned, supervisor_signals, work).await;
+        let (result, completion) = supervise(&owned, supervisor_signals, work).await?;
         let run = match result {
             None => Err(Unrecorded::Abandoned),
             Some((recorded, took_s)) => match inspect_service(&soak_target).await {

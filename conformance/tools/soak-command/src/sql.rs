@@ -57,6 +57,7 @@ pub async fn run(
             false => Err(CommandError(dry_run_result.wrong.join("\n"))),
         };
     }
+    lookback_command::accept_options();
     let seed = gate.seed;
     let plan = Plan {
         seed,

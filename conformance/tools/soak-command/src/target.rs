@@ -52,6 +52,7 @@ impl SoakTarget {
             ));
         }
         let lacks = UnsupportedCapabilities::declare(&args.lacks, &[]).map_err(CommandError)?;
+        lookback_command::accept_options();
         let (mut at, mut server) = (args.at.clone(), None);
         let mut name = at.endpoint.clone().unwrap_or_else(|| "aws".to_owned());
         if !args.aws.aws && args.start_cmd.is_none() && at.endpoint.is_none() {
@@ -70,7 +71,10 @@ impl SoakTarget {
                     at: &at,
                     name: &name,
                     // The load leaves out the rest by itself.
-                    lacks: lacks.needs().filter(|_| args.start_cmd.is_some()).collect(),
+                    lacks: lacks
+                        .needs()
+                        .filter(|it| args.start_cmd.is_some() || *it == Need::MovableClock)
+                        .collect(),
                     model: Default::default(),
                     in_process: false,
                     incidents,
@@ -101,6 +105,7 @@ impl SoakTarget {
             Some(instance) => instance.connect_through(url, clock_url).await,
             None => Ok(ConnectOptions {
                 clock_url,
+                ignores_clock: !endpoint.describe().movable_clock,
                 ..options.clone()
             }
             .connect(url, &name)

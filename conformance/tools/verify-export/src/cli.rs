@@ -214,6 +214,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         Err(_) if args.table_names().is_empty() => REGION.to_owned(),
         Err(error) => return Err(error),
     };
+    lookback_command::accept_options();
     let region = region.as_str();
     let s3_endpoint = args.s3_endpoint.clone().or(args.endpoint.clone());
     let table_endpoint = args.endpoint.clone().or_else(|| environment.endpoint());
@@ -322,9 +323,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         report.notes.truncate(count);
         json
     });
-    print(&if let (Some(json), None) = (&json, &args.json_file) {
-        lookback_command::json_with_warnings(json).into_owned()
-    } else if only_saves_shard_result && report.sound {
+    let text = if only_saves_shard_result && report.sound {
         report.notes.join("\n") + "\n"
     } else if let Some(scope) = scope {
         format!(
@@ -333,9 +332,13 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         )
     } else {
         text_under(&report, circumstances)
-    });
-    if let Some((path, json)) = args.json_file.as_ref().zip(json) {
-        lookback_gate::files::write_report(path, &json)?;
+    };
+    if !args.json || args.json_file.is_some() {
+        print(&text);
+    }
+    if let Some(json) = json {
+        let path = args.json_file.clone().unwrap_or_else(|| "-".into());
+        lookback_gate::files::write_report(&path, &json)?;
     }
     Ok(match (report.sound, report.is_damaged()) {
         (true, _) => 0,

@@ -3,7 +3,7 @@
 use std::num::NonZeroU64;
 use std::time::Instant;
 
-use lookback_command::{CommandError, INTERRUPTED, columns, print, write};
+use lookback_command::{CommandError, INTERRUPTED, columns, print, write_report};
 use lookback_sim::campaign::{Kind as CampaignConfig, ResultFile, ShardedSeeds};
 use lookback_sim::{Campaign, Finding, RunOptions};
 use lookback_simulate_options::SimulateArgs;
@@ -68,7 +68,7 @@ pub fn run(args: &SimulateArgs, config: CampaignConfig) -> Result<u8, CommandErr
     if let Some(path) = &args.json {
         let shards = args.shard.and_then(|shard| NonZeroU64::new(shard.count()));
         let planned = shards.map(|shards| ShardedSeeds::new(args.from, seed_count(args), shards));
-        write(path, &ResultFile::new(campaign.clone(), planned).to_json())?;
+        write_report(path, &ResultFile::new(campaign.clone(), planned).to_json())?;
     }
     shrink_and_save(args, &campaign, &interrupt)?;
     Ok(if interrupt.is_requested() {

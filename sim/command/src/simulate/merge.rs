@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use lookback_command::{CommandError, EXIT_ERROR, columns, counted, print, write};
+use lookback_command::{CommandError, EXIT_ERROR, columns, counted, print, write_report};
 use lookback_sim::Campaign;
 use lookback_sim::campaign::{ResultFile, ShardedSeeds};
 use lookback_simulate_options::MergeArgs;
@@ -17,6 +17,7 @@ const NAMED_SHARDS_MAX: usize = 16;
 pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
     let mut merged: Option<ResultFile> = None;
     let mut inferred_spans = Vec::new();
+    lookback_command::accept_options();
     for path in &args.files {
         let file_error = |why: String| CommandError(format!("{}: {why}", path.display()));
         let text = lookback_command::read(path).map_err(|error| file_error(error.to_string()))?;
@@ -74,7 +75,7 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
         ));
     }
     if let Some(path) = &args.json {
-        write(path, &merged.to_json())?;
+        write_report(path, &merged.to_json())?;
     }
     // Last, because the end of a log is what a failed job shows.
     if !gaps.is_empty() {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use comfy_table::{CellAlignment, presets};
 use indicatif::ProgressBar;
 use lookback_checker::format_duration;
-use lookback_command::{CommandError, INTERRUPTED, columns, print, write};
+use lookback_command::{CommandError, INTERRUPTED, columns, print, write_report};
 use lookback_reporting::story::Story;
 use lookback_sim::campaign::Interrupted;
 use lookback_sim::shrink::Size;
@@ -55,6 +55,7 @@ struct JsonReport<'a> {
 
 /// Runs all planted bugs and returns the exit status.
 pub fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
+    lookback_command::accept_options();
     let interrupt = Interrupt::listen()?;
     let started = Instant::now();
     let system = super::system(args);
@@ -87,7 +88,7 @@ pub fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
             mutants: &results,
         };
         let json = serde_json::to_string_pretty(&report).unwrap_or_default();
-        write(path, &format!("{json}\n"))?;
+        write_report(path, &format!("{json}\n"))?;
     }
     let all_caught_without_false_alarms = results
         .iter()

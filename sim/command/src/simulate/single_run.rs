@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::time::Instant;
 
 use lookback_checker::format_duration;
-use lookback_command::{CommandError, counted, print, write};
+use lookback_command::{CommandError, counted, print, write_report};
 use lookback_reporting::story::Story;
 use lookback_sim::{Finding, Level, Report, RunOptions};
 use lookback_simulate_options::SimulateArgs;
@@ -49,14 +49,13 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     let mut campaign = lookback_sim::Campaign::new(plan.campaign_config());
     campaign.add(plan.seed(), &result);
     if let (Some(path), Ok(report)) = (&args.html, &result) {
-        write(
-            path,
-            &page::render(report, &Table::of(&campaign), &stories, &reproduce_command),
-        )?;
-        eprintln!("drawn in {}", path.display());
+        let page = page::render(report, &Table::of(&campaign), &stories, &reproduce_command);
+        if write_report(path, &page)? {
+            eprintln!("drawn in {}", path.display());
+        }
     }
     if let Some(path) = &args.json {
-        write(path, &campaign.to_json())?;
+        write_report(path, &campaign.to_json())?;
     }
     let Some(finding) = Finding::all(&result).into_iter().next() else {
         return Ok(0);

@@ -46,6 +46,12 @@ pub async fn services(
             .iter()
             .map(|command| LaunchSpec::of_shell_command(command)),
     );
+    if endpoints.is_empty() && launch_specs.is_empty() {
+        return Err(CommandError(
+            "nothing to compare: give --endpoint URL twice, or --peers (see `lookback bench --help`)".to_owned(),
+        ));
+    }
+    lookback_command::accept_options();
     let mut services = Vec::new();
     for url in endpoints {
         services.push(Service::at(url).await?);
@@ -55,12 +61,7 @@ pub async fn services(
         services.push(Service::start(&spec, if is_gate { 1 } else { TIMED_STARTS }).await?);
     }
     disambiguate_names(&mut services);
-    match services.is_empty() {
-        true => Err(CommandError(
-            "nothing to compare: give --endpoint URL twice, or --peers (see `lookback bench --help`)".to_owned(),
-        )),
-        false => Ok(services),
-    }
+    Ok(services)
 }
 
 /// Appends ` (2)`, ` (3)` and so on to repeated service names.

@@ -199,6 +199,7 @@ impl<'a> CheckCommand<'a> {
         let Some(notice) = invocation::completion_notice(store, &self.cases) else {
             return Ok(None);
         };
+        lookback_command::accept_options();
         print(&notice);
         let runs = invocation::with_earlier_results(store, Vec::new());
         let update_message = self.update_expectations(&runs, &Options::new());

@@ -42,6 +42,7 @@ pub struct CompareArgs {
 /// # Errors
 /// A report cannot be read or, with `--html`, the corpus cannot be loaded or the page cannot be written.
 pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
+    lookback_command::accept_options();
     let newer = ReportFile::read(&args.now)?.report;
     let older = ReportFile::read_judged_baseline(&args.before, newer.tier())?;
     let outcome = changes::outcome_between(&older, &newer);
@@ -54,8 +55,7 @@ pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
         let (_, corpus) = load_corpus(args.corpus.as_deref())?;
         let gate = page::PageGate::None;
         let html = page::render(&newer, &corpus, Some(&older), &outcome, gate);
-        lookback_command::write(path, &html)?;
-        print(&format!("wrote {}\n", path.display()));
+        lookback_gate::files::write_report(path, &html)?;
     }
     Ok(outcome.status)
 }

@@ -41,7 +41,7 @@ struct Document<'a> {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     stories: BTreeMap<&'a str, Vec<String>>,
     /// The warnings that the run has printed.
-    // Only for the schema: `lookback_command::write` adds them to every report.
+    // Only for the schema: `lookback_command::write_report` adds them to every report.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
     /// The failures by cause, in the order in which to fix them.

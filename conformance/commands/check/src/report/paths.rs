@@ -58,7 +58,6 @@ enum PathAnswer {
 #[derive(Clone, Debug)]
 pub struct PathsRow {
     title: String,
-    is_retired: bool,
     pub(super) cells: Vec<Cell>,
     /// The cases that have kept a path from being judged, each with the name of its cell.
     blocked: Vec<(&'static str, String)>,
@@ -212,7 +211,7 @@ impl PathsRow {
 
     /// The row for a file of expected verdicts. Unlisted cases count as passes, unless the file shows that they have not run.
     pub fn of_expectations(corpus: &Corpus, file: &Expectations) -> Self {
-        let mut row = Self::new(title(&file.target, &file.versions), corpus, |case| {
+        Self::new(title(&file.target, &file.versions), corpus, |case| {
             let listed = file.expectations.get(&case.id);
             (!file.lacks_verdict_of(&case.id)).then(|| CaseEnding {
                 verdict: listed.map_or(Verdict::Pass, |it| it.verdict),
@@ -220,9 +219,7 @@ impl PathsRow {
                 differences: file.differences.get(&case.id).cloned(),
                 has_evidence_of_blame: file.has_evidence_of_blame(&case.id),
             })
-        });
-        row.is_retired = file.retired;
-        row
+        })
     }
 
     /// The cases whose failures have kept a path from being judged. A time-out after a failure is not its doing.
@@ -323,7 +320,6 @@ impl PathsRow {
         }
         Self {
             title,
-            is_retired: false,
             cells,
             blocked,
             live_ids,
@@ -468,13 +464,11 @@ pub(super) fn table(rows: impl IntoIterator<Item = (&'static str, String)>) -> S
     }
 }
 
-/// A Markdown table with a row for each service and a column for each path. It shows today's services, so it leaves out a
-/// service whose expectations are `retired`.
+/// A Markdown table with a row for each service and a column for each path.
 pub fn markdown(rows: &[PathsRow]) -> String {
     let line = |first: &str, cells: &[&str]| format!("| {first} | {} |\n", cells.join(" | "));
     let names = Vec::from_iter([LIVE_TABLE].into_iter().chain(columns().map(column_name)));
     let mut table = line("service", &names) + &line("---", &vec!["---"; names.len()]);
-    let current = rows.iter().filter(|row| !row.is_retired);
     let marked_up = |cell: &Cell| match cell.answer {
         // A service without SYSTEM backups may list another backup instead, so a few cases do get wrong items.
         PathAnswer::WrongData if 2 * cell.no_data_count > cell.wrong_count => "**no data**",
@@ -483,7 +477,8 @@ pub fn markdown(rows: &[PathsRow]) -> String {
         _ => cell.word(),
     };
     table.extend(
-        current.map(|row| line(&row.title, &Vec::from_iter(row.cells.iter().map(marked_up)))),
+        rows.iter()
+            .map(|row| line(&row.title, &Vec::from_iter(row.cells.iter().map(marked_up)))),
     );
     table
 }

@@ -35,13 +35,12 @@ impl From<&Report> for Column {
 }
 
 impl Column {
-    /// The verdict counts that a target's file of known failures implies. Unlisted cases count as passes, unless the file shows
-    /// that they have not run.
+    /// The verdict counts that a target's file of known failures implies. An unlisted case counts only if the file shows that it has run.
     pub fn of_expectations(corpus: &Corpus, known: &Expectations) -> Self {
         let verdicts: Vec<_> = corpus
             .cases
             .iter()
-            .filter(|case| !known.lacks_verdict_of(&case.id))
+            .filter(|it| known.ran.contains_key(&it.id) || known.expectations.contains_key(&it.id))
             .map(|case| {
                 let listed = known.expectations.get(&case.id);
                 let verdict = match listed.map(|expected| expected.verdict) {

@@ -63,7 +63,7 @@ impl ExploreCommand<'_> {
         let signals = listen()?;
         let supervisor_signals = listen()?;
         let work = self.compare(&services, inputs, signals);
-        let (result, completion) = supervise(&owned, supervisor_signals, work).await;
+        let (result, completion) = supervise(&owned, supervisor_signals, work).await?;
         // There is no result if a second signal has ended the work.
         let status = result.unwrap_or(Ok(INTERRUPTED))?;
         Ok(completion.status(status))
@@ -285,8 +285,10 @@ impl ExploreCommand<'_> {
         let total_s = self.started.elapsed().as_secs_f64();
         let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
         let comparison = Comparison {
-            baseline: args.baseline.name().unwrap_or_default().to_owned(),
-            change: change.cloned().unwrap_or_default(),
+            baseline: args.baseline.name().unwrap_or_default(),
+            change: change
+                .map(|it| lookback_command::service_name(it))
+                .unwrap_or_default(),
             extent: format!("{} of seed {seed} in {total_s:.0} s", searched.extent()),
             entries,
             ..Comparison::default()
@@ -384,7 +386,7 @@ impl ExploreCommand<'_> {
                 Exploration::new(ItemReport::new(info, searched.items), searched.recovery);
             run.incidents = incidents;
             run.against_baseline = Some(comparison);
-            lookback_command::write(path, &run.json())?;
+            lookback_command::write_report(path, &run.json())?;
         }
         Ok(status)
     }

@@ -65,7 +65,7 @@ impl ExploreCommand<'_> {
         self.has_report.store(true, Ordering::Relaxed);
         self.pass_results_to_gate_files(run);
         if let Some(path) = &self.args.json {
-            lookback_command::write(path, &Location::add_to_json(location, run.json()))?;
+            lookback_command::write_report(path, &Location::add_to_json(location, run.json()))?;
         }
         Ok(())
     }
@@ -145,7 +145,7 @@ impl ExploreCommand<'_> {
         print(&text);
         if let Some(path) = &self.args.html {
             let paths = (self.table_of_paths)(&run.recovery);
-            lookback_command::write(path, &page::render(run, &paths, &told))?;
+            lookback_command::write_report(path, &page::render(run, &paths, &told))?;
         }
         Ok(())
     }

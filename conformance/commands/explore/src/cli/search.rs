@@ -64,7 +64,7 @@ impl ExploreCommand<'_> {
                 status = self.explore_service(&target, &reference, inputs, signals) => status,
             }
         };
-        let (result, completion) = supervise(&owned, supervisor_signals, work).await;
+        let (result, completion) = supervise(&owned, supervisor_signals, work).await?;
         // There is no result if a second signal has ended the work.
         let status = result.unwrap_or(Ok(INTERRUPTED))?;
         Ok(completion.status(status))

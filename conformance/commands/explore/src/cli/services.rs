@@ -61,6 +61,7 @@ impl OpenedService {
         if command.is_some() {
             lacks.extend(args.declared_lacks()?.needs());
         }
+        lookback_command::accept_options();
         let model = args.model_settings(seed);
         // Each new `Options` has a fresh prefix for the names of resources.
         let prefix = Options::new().prefix;

@@ -29,6 +29,7 @@ use super::patience::{JUMP_US_MAX, Patience};
 use super::s3_api::S3Api;
 use super::s3_api::request::{is_s3, signing_caller};
 use super::scheduler::{Model, Scheduler};
+use super::scopes::{self, Scopes};
 use super::{control, faults, health, operation, origin, other_services, s3_faults, tagging};
 use crate::scenario::{Session, skip_to_awaited_event};
 use crate::storage::Store;
@@ -58,6 +59,7 @@ pub struct State {
     request_id_seed: u64,
     request_count: AtomicU64,
     accounts: Accounts,
+    scopes: Scopes,
     /// The S3 API, unless the buckets are at an external endpoint.
     s3: Option<S3Api>,
     clock_kind: ClockKind,
@@ -77,6 +79,7 @@ impl State {
             request_id_seed: started_ns ^ u64::from(std::process::id()).rotate_left(32),
             request_count: AtomicU64::new(0),
             accounts: Accounts::default(),
+            scopes: Scopes::default(),
             s3: store.is_local().then(|| S3Api::new(Arc::clone(&store))),
             clock_kind: clock.kind(),
             scheduler: Scheduler::new(clock, backend, store),
@@ -241,7 +244,10 @@ async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
             state.faults_reply(clear).await
         }
         (_, faults::PATH) => state.wrong_method_reply("GET, POST, DELETE").await,
-        (_, health::PATH) => state.wrong_method_reply("GET").await,
+        (&Method::GET, scopes::PATH) => {
+            control_reply(Ok(state.scopes.show()), state.now_us().await)
+        }
+        (_, health::PATH | scopes::PATH) => state.wrong_method_reply("GET").await,
         (method, path) => {
             if let Some(reply) = Box::pin(rehearsal::handle(state, method, path, body)).await {
                 return reply;

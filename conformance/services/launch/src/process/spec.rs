@@ -31,26 +31,8 @@ pub struct LaunchSpec {
 impl LaunchSpec {
     /// Runs a command line through `sh`, or on a Windows without one through `cmd`. The service is named after its program.
     pub fn of_shell_command(command: &str) -> Self {
-        let mut last_command = command.rsplit("&&").next().unwrap_or(command);
-        // Other semicolons may be part of an argument.
-        while matches!(
-            last_command.split_whitespace().next(),
-            Some("cd" | "export" | "set" | ".")
-        ) && let Some((_, rest)) = last_command.trim_start().split_once([';', '\n'])
-        {
-            last_command = rest;
-        }
-        let mut words = last_command.split_whitespace();
-        let is_program = |word: &&str| {
-            !word.contains('=')
-                && !word.starts_with('-')
-                && !["env", "exec", "nohup", "setsid"].contains(word)
-        };
-        let program = words
-            .find(is_program)
-            .unwrap_or("sh")
-            .trim_matches(['"', '\'']);
-        let file = program.rsplit(is_separator).next().unwrap_or(program);
+        let program = lookback_command::program_of(command);
+        let file = program.rsplit(is_separator).next().unwrap_or(&program);
         let shell: &[&str] = match cfg!(windows) && !has_sh() {
             true => &CMD,
             false => &["sh", "-c"],

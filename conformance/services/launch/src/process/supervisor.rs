@@ -21,6 +21,7 @@ const PROGRAM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/supervisor"));
 const KILLED_AFTER_GRACE: i32 = 3;
 /// Its exit status if a process of the service has aborted after SIGTERM.
 const ABORTED: i32 = 4;
+const ROOM_BYTES_MIN: usize = 64 << 10;
 
 /// A running supervisor, with the processes of its service below it.
 #[derive(Debug)]
@@ -77,7 +78,7 @@ impl ProcessTree {
 
 /// The command to which that of the service is appended.
 pub(super) struct Supervisor {
-    command: Command,
+    pub command: Command,
     /// The program, if it is on disk. The file goes with its last process.
     file: Option<Arc<TempPath>>,
 }
@@ -111,8 +112,8 @@ impl Supervisor {
 
     /// Starts the supervisor, which starts the service.
     pub fn start(mut self, spec: &LaunchSpec) -> io::Result<ProcessTree> {
-        // An image may have no temporary folder.
-        let output = tempfile::tempfile()
+        // An image may have no temporary folder. In a full one, the service would fail at its first line.
+        let output = empty_file_with_room()
             .or_else(|error| MemoryFile::new(b"").map(|it| it.file).or(Err(error)))?;
         self.command
             .args(&spec.command)
@@ -131,6 +132,14 @@ impl Supervisor {
             _supervisor_file: self.file,
         })
     }
+}
+
+/// A temporary file, if its folder has room for the first lines of a service.
+fn empty_file_with_room() -> io::Result<File> {
+    let file = tempfile::tempfile()?;
+    file.write_all_at(&vec![0; ROOM_BYTES_MIN], 0)?;
+    file.set_len(0)?;
+    Ok(file)
 }
 
 fn write_program() -> io::Result<Arc<TempPath>> {

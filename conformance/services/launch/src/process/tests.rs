@@ -249,3 +249,35 @@ fn only_a_service_with_a_busy_thread_is_computing() {
         });
     }
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn the_cpu_time_of_a_process_stays_after_its_end() {
+    // It computes until it has used five ticks of the system, which are 50 ms.
+    let worker = "sh -c 'while set -- $(cat /proc/$$/stat); [ $((${14} + ${15})) -lt 5 ]; do i=0; while [ $((i += 1)) -lt 2000 ]; do :; done; done'";
+    for start in [worker.to_owned(), format!("({worker} &) | cat")] {
+        let script = format!("{start}; echo done; exec sleep 600");
+        with_supervisor(
+            Supervisor::new(&["run"]).unwrap(),
+            &script,
+            |mut process, _| {
+                wait_until(|| process.output_tail().ends_with("done"));
+                wait_until(|| process.usage().and_then(|it| it.cpu_ms) >= Some(50));
+            },
+        );
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_service_ends_although_its_output_cannot_be_written() {
+    // The supervisor has something to say when the first process ends, and has to end the other one.
+    let script = "trap '' TERM; sleep 600 & exit 1";
+    let mut supervisor = Supervisor::new(&["run"]).unwrap();
+    let full = File::options().write(true).open("/dev/full").unwrap();
+    let command = supervisor.command.args(["sh", "-c", script]).stdout(full);
+    let mut child = command.stdin(std::process::Stdio::piped()).spawn().unwrap();
+    std::io::Write::write_all(child.stdin.as_mut().unwrap(), b"1\n").unwrap();
+    // A panic would give 101.
+    assert!(matches!(child.wait().unwrap().code(), Some(0 | 3)));
+}

@@ -1,6 +1,8 @@
 //! What the processes of a service use of the machine. Only Linux tells.
 
 use procfs::WithCurrentSystemInfo as _;
+use procfs::process::Stat;
+use rustix::process::Signal;
 
 use super::{Process, Usage};
 
@@ -22,12 +24,24 @@ impl Process {
 
     /// What the service has used so far.
     pub fn usage(&self) -> Option<Usage> {
-        let mut usage = Usage::default();
-        for stat in self.members().iter().filter_map(|it| it.stat().ok()) {
-            usage.cpu_ms += (stat.utime + stat.stime) * 1_000 / procfs::ticks_per_second().max(1);
-            usage.resident_bytes += stat.rss_bytes().get();
+        let supervisor = procfs::process::Process::new(self.id().cast_signed()).ok()?;
+        // The time of a process that has ended goes to the one that waits for it, and the supervisor waits for orphans.
+        let of_ended = |stat: &Stat| (stat.cutime + stat.cstime).unsigned_abs();
+        let (mut ticks, mut resident_bytes) = (of_ended(&supervisor.stat().ok()?), 0);
+        let mut is_complete = true;
+        for stat in descendants(&supervisor)
+            .iter()
+            .filter_map(|it| it.stat().ok())
+        {
+            ticks += stat.utime + stat.stime + of_ended(&stat);
+            resident_bytes += stat.rss_bytes().get();
+            // Nobody gets the time of the children of a process that ignores their end.
+            is_complete &= stat.sigignore & (1 << (Signal::CHILD.as_raw() - 1)) == 0;
         }
-        (usage.resident_bytes > 0).then_some(usage)
+        (resident_bytes > 0).then(|| Usage {
+            cpu_ms: is_complete.then(|| ticks * 1_000 / procfs::ticks_per_second().max(1)),
+            resident_bytes,
+        })
     }
 
     /// Whether a thread of the service runs at this instant, or waits for a processor.

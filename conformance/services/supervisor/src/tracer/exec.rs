@@ -62,7 +62,7 @@ pub(super) fn substitute_vdso(
         (Err(error), _) if is_go => Err(error),
         (Err(error), Some(entry)) => {
             thread.write_words(entry, &[AT_IGNORE])?;
-            println!(
+            note!(
                 "process {} reads the moved clock slowly: {error}",
                 thread.pid
             );

@@ -16,12 +16,14 @@ pub struct Account {
     endpoint: Endpoint,
     /// The names of the foreign tables, which are also those of the foreign buckets.
     names: Vec<String>,
+    /// Whether the tables have point-in-time recovery.
+    has_history: bool,
     /// Everything that existed before the command ran.
     pub foreign: BTreeSet<String>,
 }
 
 impl Account {
-    pub async fn fill(url: &str, access_key: &str) -> Self {
+    pub async fn fill(url: &str, access_key: &str, has_history: bool) -> Self {
         let identities = Identities::new(access_key, "lookback", "us-east-1");
         let endpoint = Endpoint::connect(url, "account", identities, None)
             .await
@@ -34,6 +36,7 @@ impl Account {
         let mut account = Self {
             endpoint,
             names,
+            has_history,
             foreign: BTreeSet::new(),
         };
         for name in &account.names {
@@ -44,7 +47,7 @@ impl Account {
         account
     }
 
-    /// Creates a protected table with an item, recovery and a backup, and a bucket with an object, all of this name.
+    /// Creates a protected table with an item and a backup, and a bucket with an object, all of this name.
     pub async fn create(&self, name: &str) {
         let mut table = serde_json::from_value::<TableSpec>(json!({}))
             .unwrap()
@@ -52,7 +55,7 @@ impl Account {
         table["DeletionProtectionEnabled"] = json!(true);
         self.call(Caller::Own, "CreateTable", table).await;
         self.advance_s(60).await;
-        let recovery = json!({ "PointInTimeRecoveryEnabled": true });
+        let recovery = json!({ "PointInTimeRecoveryEnabled": self.has_history });
         for (operation, member, value) in [
             ("PutItem", "Item", json!({ "pk": { "S": "a" } })),
             (

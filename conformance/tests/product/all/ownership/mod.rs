@@ -46,7 +46,11 @@ impl Scene {
         } else {
             "111122223333"
         };
-        let account = Account::fill(&proxy.server.url(), access_key).await;
+        // A test would refuse to begin beside a history that could expire.
+        let is_test = ["check", "explore", "soak"]
+            .iter()
+            .any(|it| line.starts_with(it));
+        let account = Account::fill(&proxy.server.url(), access_key, !is_test).await;
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("own.json"), CASE).unwrap();
         let line = format!(

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
+use lookback_client::clock::expiring::SCOPES_PATH;
 use lookback_reference::Settings;
 use lookback_reference_server::server::{Config, Running};
 use serde_json::{Value, json};
@@ -45,6 +46,8 @@ pub struct Behaviour {
     pub ends_with_empty_cursor: bool,
     pub calls: Vec<Call>,
     count: usize,
+    /// Whether the command looks for what could expire, which ends with a move of the clock. Those calls get no number and no fault.
+    is_searching: bool,
     created: BTreeMap<String, Instant>,
 }
 
@@ -101,12 +104,16 @@ async fn handle(behaviour: Arc<Mutex<Behaviour>>, request: Incoming) -> Response
         if is_clock && behaviour.hides_clock {
             return error(404, "NotFound", true);
         }
-        behaviour.count += usize::from(!is_clock);
+        if is_clock {
+            behaviour.is_searching = head.uri.path() == SCOPES_PATH;
+        }
+        let is_numbered = !is_clock && !behaviour.is_searching;
+        behaviour.count += usize::from(is_numbered);
         let number = behaviour.count;
         let fault = behaviour
             .faults
             .as_mut()
-            .filter(|_| !is_clock)
+            .filter(|_| is_numbered)
             .and_then(|it| it(number, operation));
         match fault {
             Some(Fault::LoseRequest) => return broken_connection(),

@@ -137,6 +137,12 @@ async fn only_a_case_that_is_newer_than_the_file_may_fail() {
         Column::of_expectations(&CORPUS, &lacks_case).figures.pass,
         1
     );
+    let mut unmeasured = without_what_ran(lacks_case);
+    unmeasured.measured_on.clear();
+    assert_eq!(
+        Column::of_expectations(&CORPUS, &unmeasured).figures.pass,
+        0
+    );
 }
 
 #[tokio::test(start_paused = true)]

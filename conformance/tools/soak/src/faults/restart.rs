@@ -123,7 +123,7 @@ fn describe_exit(status: ExitStatus) -> String {
 /// Runs the command of a restart, and waits for the target. Returns whether the target is back.
 pub(crate) async fn restart_and_watch(caller: &Caller, restart: &Restart) -> Result<bool, String> {
     caller.away.store(true, Ordering::Relaxed);
-    let command = &restart.command;
+    let command = &lookback_command::service_name(&restart.command);
     // Recorded first, because calls fail from now on, and the run may be killed before the command ends.
     caller.recorder.fault("restart-begun", None, None);
     let result = restart.run(caller.target.as_ref()).await;

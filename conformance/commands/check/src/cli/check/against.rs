@@ -426,8 +426,10 @@ impl<'a> CheckCommand<'a> {
         let took_s = builds.started.elapsed().as_secs_f64();
         let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
         let mut comparison = Comparison {
-            baseline: args.against.name().unwrap_or_default().to_owned(),
-            change: change.cloned().unwrap_or_default(),
+            baseline: args.against.name().unwrap_or_default(),
+            change: change
+                .map(|it| lookback_command::service_name(it))
+                .unwrap_or_default(),
             extent: format!("{} in {took_s:.0} s", counted(builds.cases.len(), "case")),
             ..Comparison::default()
         };

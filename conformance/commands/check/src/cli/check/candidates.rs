@@ -64,7 +64,7 @@ impl CheckCommand<'_> {
             shared.interrupted.store(true, Ordering::Relaxed);
         });
         let work = Box::pin(work(&service));
-        let (result, mut completion) = supervise(&Vec::from_iter(&owned), listen()?, work).await;
+        let (result, mut completion) = supervise(&Vec::from_iter(&owned), listen()?, work).await?;
         interrupt.abort();
         completion.interrupted |= service.is_interrupted();
         Ok((result, completion))

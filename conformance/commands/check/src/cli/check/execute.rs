@@ -66,7 +66,7 @@ pub async fn run_cases(
         ended
     };
     let (ended, mut completion) =
-        supervise(&Vec::from_iter(&owned), supervisor_signals, Box::pin(work)).await;
+        supervise(&Vec::from_iter(&owned), supervisor_signals, Box::pin(work)).await?;
     let Some((mut runs, run_end)) = ended else {
         std::process::exit(INTERRUPTED.into());
     };

@@ -148,6 +148,7 @@ impl CheckArgs {
         missing_capabilities: impl IntoIterator<Item = Need>,
         incidents: &IncidentLog,
     ) -> Result<TargetSetup, CommandError> {
+        lookback_command::accept_options();
         let mut setup = TargetSetup::open(Named {
             aws: &self.aws,
             start_cmd: self.start_cmd.as_deref(),

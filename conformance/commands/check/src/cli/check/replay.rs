@@ -37,6 +37,7 @@ pub async fn run(
     }
     add_placeholders(&mut corpus, &recorded_ids);
     let cases = cases_to_replay(&corpus, selection, &recorded_ids)?;
+    lookback_command::accept_options();
 
     let (started, options) = (Instant::now(), Options::new());
     let mut progress = Progress::of(true, cases.len(), &options);

@@ -28,6 +28,12 @@ pub fn command(args: &CheckArgs) -> String {
 
 /// The command line of what to do once a run has found nothing: after the promises the first path, and after a path the edge-case data.
 pub fn stricter_command(args: &CheckArgs) -> String {
+    // On a service, only the promises take a seed.
+    let seed = args.seed.filter(|_| !args.is_external());
+    let args = &CheckArgs {
+        seed,
+        ..args.clone()
+    };
     let command = match args.profile {
         Profile::Promises => format!(
             "{} --path {}",
@@ -141,6 +147,50 @@ pub fn add_case_file_options(command: &str, case_files: &[OwnCaseFile], report: 
                 // The file expands into one case per dataset, with the id `<file id>-<dataset>`.
                 case.repeat = format!("{command} --case-file {file} --filter {}", quote(&case.id));
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        args: CheckArgs,
+    }
+
+    fn accepted(line: &str) -> CheckArgs {
+        let (_, options) = line.split_once(" check ").unwrap();
+        let words = ["check"].into_iter().chain(options.split(' '));
+        let parsed = Line::try_parse_from(words);
+        let args = parsed
+            .unwrap_or_else(|error| panic!("{line}: {error}"))
+            .args;
+        assert!(args.check_seed().is_ok(), "{line}");
+        args
+    }
+
+    #[test]
+    fn every_printed_command_is_accepted() {
+        let gate = "--endpoint http://a --baseline-endpoint http://b";
+        for options in [
+            "--endpoint http://a --profile promises --seed 5",
+            "--aws --i-accept-costs --profile promises --seed 5 --resume r.json",
+            "--in-process --choices adversarial --seed 5 --path import",
+            "--replay r.jsonl --profile promises",
+            &format!("{gate} --profile promises"),
+            &format!("{gate} --path backup --tier data"),
+            &format!("{gate} --level restores"),
+            &format!("{gate} --failed r.json --jobs 2"),
+        ] {
+            let args = accepted(&format!("lookback check {options}"));
+            accepted(&stricter_command(&args));
+            accepted(&whole_command(&args));
+            accepted(&format!("{} --case a/b", command(&args)));
         }
     }
 }

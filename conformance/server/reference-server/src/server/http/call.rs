@@ -63,6 +63,7 @@ pub(super) async fn execute(
     body: Bytes,
 ) -> Reply {
     let name = operation::name(target.as_deref());
+    state.scopes.note(name, &caller);
     let fault = state.next_fault(name, &caller, &body);
     let session = state.session.as_ref();
     let signed = session.and_then(|_| parts.headers.get("x-amz-date")?.to_str().ok());

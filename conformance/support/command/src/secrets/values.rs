@@ -1,0 +1,116 @@
+//! The values of start commands, which a service may repeat in its log or in a response.
+//!
+//! No name says whether a value is a secret. Most are ordinary words, such as `backups` or `ValidationException`, and a recording
+//! without those would be judged differently. So a value is hidden in all text only if it looks like no word, and else only in the log.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::LazyLock;
+
+use regex_lite::Regex;
+
+use super::{Environment, Masks};
+use crate::start_command::{program_of, words};
+
+#[derive(Default)]
+pub(super) struct Values {
+    /// Whole values, and their parts between punctuation. The names of options, variables, programs and files are none.
+    all: BTreeSet<String>,
+    /// Each value after its `NAME=` or `--name `, as in a log that repeats the command.
+    named: BTreeSet<(String, String)>,
+}
+
+/// Whether a value can be recognised anywhere. Emulators are given secrets such as `test`, which reports also have as words and numbers.
+pub(super) fn is_distinctive(value: &str) -> bool {
+    let letters = value.chars().filter(char::is_ascii_alphabetic).count();
+    match letters {
+        0 => false,
+        _ if letters == value.len() => letters > 10,
+        _ => value.len() > 5,
+    }
+}
+
+/// Whether a value has letters, and digits or symbols, as generated keys and most passwords do. `AES256` is too short for that.
+fn is_unlike_word(value: &str) -> bool {
+    let is_rare = |it: char| it.is_ascii_digit() || "!#%&*+?@^~".contains(it);
+    value.len() > 6 && is_distinctive(value) && value.contains(is_rare)
+}
+
+/// Whether it names something that reports have to name too.
+fn is_public(value: &str) -> bool {
+    static REGION_OR_ADDRESS: LazyLock<Option<Regex>> =
+        LazyLock::new(|| Regex::new(r"^([a-z]{2,4}(-[a-z]+){1,3}-\d|\w+://[\w.:{}-]+/?)$").ok());
+    REGION_OR_ADDRESS.iter().any(|it| it.is_match(value)) || Path::new(value).exists()
+}
+
+impl Values {
+    pub fn add_command(&mut self, command: &str, environment: &Environment) {
+        let (program, mut option) = (program_of(command), None);
+        for word in words(command) {
+            let before = option.take();
+            let is_name = |name: &str| {
+                name.chars()
+                    .all(|it| it.is_alphanumeric() || "-_.".contains(it))
+            };
+            match word.split_once('=').filter(|it| is_name(it.0)) {
+                // Base64 ends with this sign.
+                Some((name, value)) if !value.trim_matches('=').is_empty() => {
+                    self.add(Some(format!("{name}=")), value);
+                }
+                _ if word.starts_with('-') => option = Some(format!("{word} ")),
+                _ if word.ends_with(&program) => {}
+                _ => self.add(before, &word),
+            }
+        }
+        // The command's own shell puts these in.
+        for (name, value) in environment {
+            if command.contains(&format!("${name}")) || command.contains(&format!("${{{name}")) {
+                // A list of folders is no secret.
+                if !std::env::split_paths(value).any(|it| it.exists()) {
+                    self.add(None, value);
+                }
+            }
+        }
+        self.all.retain(|it| !program.contains(it));
+    }
+
+    fn add(&mut self, before: Option<String>, value: &str) {
+        if is_public(value) {
+            return;
+        }
+        self.named.extend(before.map(|it| (it, value.to_owned())));
+        let fields = value.split(|it: char| it.is_whitespace() || "\"'=:,;{}[]()".contains(it));
+        let fields = fields.filter(|it| !it.starts_with(['-', '$']) && !is_public(it));
+        let parts = fields.flat_map(|it| it.split(['&', '?', '@']).chain([it]));
+        let whole = Some(value).filter(|it| !it.contains(char::is_whitespace));
+        self.all.extend(parts.chain(whole).map(str::to_owned));
+    }
+
+    pub fn remove_those_in(&mut self, texts: &[&str]) {
+        self.all
+            .retain(|value| !texts.iter().any(|it| it.contains(value)));
+    }
+
+    /// Every value that is no ordinary short word.
+    pub fn possible_secrets(&self) -> impl Iterator<Item = &str> {
+        let all = self.all.iter().chain(self.named.iter().map(|it| &it.1));
+        all.map(String::as_str).filter(|it| is_distinctive(it))
+    }
+
+    pub fn unlike_words(&self) -> impl Iterator<Item = &str> {
+        self.all
+            .iter()
+            .map(String::as_str)
+            .filter(|it| is_unlike_word(it))
+    }
+
+    pub fn masks_of_log(&self, mask: &str) -> Masks {
+        let alone = self
+            .possible_secrets()
+            .map(|it| (it.to_owned(), mask.to_owned()));
+        let named = self.named.iter();
+        let named =
+            named.map(|(before, value)| (format!("{before}{value}"), format!("{before}{mask}")));
+        alone.chain(named).collect()
+    }
+}
