@@ -4,7 +4,7 @@
 //! *coverage* the share that pass or fail. They are kept separate, because a single pass rate would rise when a target removes a
 //! faulty feature.
 //!
-//! - [`Report`] and [`CaseReport`]: the data; `stored`: a case as a file has it; [`figures`]: counts; [`outcome`]: the overall result;
+//! - [`Report`] and [`CaseReport`]: the data; `stored`: a case as a file has it; [`figures`]: counts; `losses`: lost data; [`outcome`]: the overall result;
 //! - [`terminal`], [`json`], [`junit`], [`page`] (HTML) and [`actions`] (GitHub Actions): output formats;
 //! - [`levels`]: conformance levels; [`causes`]: failures by cause; [`paths`]: results by kind of backup, export or import;
 //! - `promises`: which of DynamoDB's promises are kept; `rules`: which rules of one path hold;
@@ -23,6 +23,7 @@ mod index_tests;
 pub mod json;
 pub mod junit;
 pub mod levels;
+mod losses;
 pub mod outcome;
 pub mod page;
 pub mod paths;
@@ -38,11 +39,13 @@ pub use figures::Figures;
 pub use levels::LevelReport;
 use lookback_cases::corpus::links;
 use lookback_cases::corpus::{Corpus, Strength};
-use lookback_cases::expectations::Criteria;
+use lookback_cases::expectations::{Criteria, Standing};
 use lookback_cases::finding::Tier;
 use lookback_cases::knowledge::Weight;
+use lookback_cases::program::GENERATED;
 use lookback_cases::run::CaseResult;
 pub use lookback_cases::run::TargetReport;
+use lookback_reporting::losses::Losses;
 pub use outcome::Outcome;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -53,6 +56,9 @@ const TIER_SEPARATOR: &str = ", tier ";
 /// [`CaseReport::expected`] of a case whose verdict does not count yet.
 const NEW_CASE: &str =
     "this release of Lookback has added or changed the case since the expectations were written";
+
+/// [`CaseReport::expected`] of a generated program.
+const LISTED_CAUSES: &str = "the expectations list the causes of its failure";
 
 /// A whole run.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -79,6 +85,9 @@ pub struct Report {
     /// Every case, sorted by id.
     #[schemars(with = "Vec<stored::StoredCase>")]
     pub cases: Vec<CaseReport>,
+    /// The items that were missing or wrong, and the backups and tables that were gone, in any run of a case.
+    #[serde(default, skip_serializing_if = "Losses::is_empty")]
+    pub losses: Losses,
     /// Only a run of `--profile promises` has them.
     #[serde(skip)]
     pub promises: Vec<promises::PromiseRow>,
@@ -179,6 +188,7 @@ impl Report {
             capabilities,
             levels,
             cases,
+            losses: losses::of_results(&runs, criteria, &info.repeat),
             promises: Vec::new(),
             rules: Vec::new(),
         }
@@ -194,9 +204,15 @@ fn case_report(
     let case = corpus.cases.iter().find(|case| case.id == run.id)?;
     let (rules, case_evidence) = (&criteria.rules, criteria.case_evidence.get(&run.id)?);
     let (standing, needs_update) = (criteria.standing_of(run), criteria.needs_update(run));
+    let has_listed_causes = run.id.starts_with(GENERATED)
+        && run.failure.is_some()
+        && rules.expectations.is_some()
+        && standing == Standing::Expected;
     let expected = match criteria.is_excused_as_new(run) {
         true => Some(NEW_CASE),
-        false => rules.reason(&run.id),
+        false => rules
+            .reason(&run.id)
+            .or(has_listed_causes.then_some(LISTED_CAUSES)),
     };
     let compared = rules.compare_failure(run, criteria.tier_for(run));
     let mut changes = compared.map(|(_, changes)| changes).unwrap_or_default();

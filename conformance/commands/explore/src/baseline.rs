@@ -24,10 +24,11 @@ use lookback_cases::finding::Tier;
 use lookback_cases::run::CaseResult;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::CommandError;
-use lookback_engine::baseline::{Driver, Listing, Logs, Repeater as _, Rules};
+use lookback_engine::baseline::{Driver, Listing, Logs, LossRecords, Repeater as _, Rules};
 use lookback_gate::baseline::{BaselineStanding, Entry};
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
+use lookback_reporting::losses::Losses;
 
 use crate::judge::recovery::RecoverySummary;
 use crate::run::lock;
@@ -236,6 +237,22 @@ impl<'a> Builds<'a> {
             entries.push(Entry::new(BaselineStanding::Undecided, why));
         }
         entries
+    }
+
+    /// The losses of the change, with their excuses. Those that none of the `entries` stands for get one.
+    pub fn conclude_losses(&self, entries: &mut Vec<Entry>) -> Losses {
+        let records = LossRecords {
+            baseline: &self.baseline.explorer.settings().shared.losses,
+            change: &self.change.explorer.settings().shared.losses,
+        };
+        let listed_count = entries.len();
+        let losses = self.driver.suspects().conclude_losses(records, entries);
+        // The id of a random program means nothing to `--case`.
+        entries
+            .iter_mut()
+            .skip(listed_count)
+            .for_each(|it| it.cases.clear());
+        losses
     }
 
     /// Adds the entries of the samples that had suspects. All others were reported as they ended.

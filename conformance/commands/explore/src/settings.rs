@@ -137,9 +137,6 @@ pub struct CampaignControl {
     pub time_limit: TimeLimit,
     /// See [`Settings::confirms`].
     pub confirms: bool,
-    /// Whether Lookback advances the service's wall clock, but not its monotonic clock. The service's timers, such as the life of a client
-    /// token, may then not expire. So a difference counts only if it also shows without the steps that depend on such a timer.
-    pub has_unmoved_timers: bool,
     /// The run's log of incidents. Item programs add the tables that never become ACTIVE, and the differences that cannot be judged.
     pub incidents: IncidentLog,
 }

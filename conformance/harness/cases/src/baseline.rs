@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::case::Case;
-use crate::finding::{Finding, Kind, Tier, WrongPart};
+use crate::finding::{Finding, Findings, Kind, Tier, WrongPart};
 pub use crate::verdict::trail::CheckId;
 use crate::verdict::trail::{CheckSubject, RunEnding};
-use crate::verdict::{CaseResult, Trail, Verdict};
+use crate::verdict::{CaseResult, SeenLoss, Verdict};
 use crate::words::{self, plain_names};
 use lookback_gate::baseline::table::{BaselineRow, Loss};
 pub use places::is_selective;
@@ -62,14 +62,18 @@ pub struct CheckedRun {
 fn add_finding(
     checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>,
     finding: &Finding,
-    trail: &Trail,
+    run: &CaseResult,
 ) {
+    let trail = &run.trail;
     // That a job has not returned its items is the defect of the step that has failed.
     if finding.kind == Kind::NotReturned {
         return;
     }
     let Some(tier) = finding.tier() else { return };
     let id = CheckId::of(finding);
+    // A backup or a table that is gone shows as an error or in a listing, but it is lost data.
+    let is_loss = run.losses.iter().any(|it| *it.finding == *finding);
+    let tier = if is_loss { Tier::Data } else { tier };
     let is_of_step = id.subject == CheckSubject::Step;
     let is_blocking = is_of_step && trail.blocking_steps.contains(&id.position);
     let is_last = is_of_step && trail.ending == Some(RunEnding::At(id.position.clone()));
@@ -108,7 +112,7 @@ fn checks_of(run: &CaseResult) -> BTreeMap<CheckId, CheckedResult<RunDefect>> {
     }
     let reported = run.failure.iter().flat_map(|it| it.counted());
     for finding in reported.chain(&trail.further_findings) {
-        add_finding(&mut checks, finding, trail);
+        add_finding(&mut checks, finding, run);
     }
     for (id, check) in &trail.checks {
         if !check.has_findings || checks.contains_key(id) {
@@ -136,6 +140,19 @@ impl CheckedRun {
             calls: run.trail.calls.clone(),
         };
         Self { run, results }
+    }
+
+    /// Whether this run has not got the data of a `loss` either: the same check is wrong in its data, or a recovery on the same path has
+    /// returned nothing.
+    pub fn has_lost_too(&self, loss: &SeenLoss) -> bool {
+        let checked = self.results.checks.get(&CheckId::of(&loss.finding));
+        let mut findings = self.run.failure.iter().flat_map(Findings::counted);
+        checked.is_some_and(|it| it.loss(Tier::Data) != Loss::Nothing)
+            || findings.any(|it| {
+                let is_same_recovery =
+                    it.step == loss.finding.step || it.blamed == loss.finding.blamed;
+                it.kind == Kind::NotReturned && is_same_recovery
+            })
     }
 
     /// Whether the run has ended for no defect that it has shown, and not by mere latency.

@@ -13,10 +13,14 @@
 //! - `ran`: each case that has run: its verdict, a checksum of what the case sends and expects, and the revision of Lookback's
 //!   runner.
 //! - `not_run`: the other cases of the catalogue.
+//! - `promises`: the row of each promise, after a run of `--profile promises`.
+//! - `generated`: the causes of the failures of generated programs.
 
 pub mod changes;
 mod criteria;
+mod generated;
 pub mod known;
+mod losses;
 pub(crate) mod ran;
 mod rejections;
 pub mod standing;
@@ -27,6 +31,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use lookback_client::{Need, shortened};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::case::Case;
@@ -88,6 +93,43 @@ pub struct Expectations {
     /// The cases that existed, but that no update has run. A case that is neither here nor in `ran` is *new*.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub not_run: BTreeSet<String>,
+    /// The id of a promise -> its row.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub promises: BTreeMap<String, ExpectedRow>,
+    /// The causes of the failures of generated programs.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub generated: BTreeSet<String>,
+}
+
+/// What a run has shown of a promise.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum PromiseAnswer {
+    Kept,
+    Broken,
+    NotOffered,
+    NotJudged,
+}
+
+impl PromiseAnswer {
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Kept => "kept",
+            Self::Broken => "broken",
+            Self::NotOffered => "not offered",
+            Self::NotJudged => "not judged",
+        }
+    }
+}
+
+/// The expected row of a promise.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ExpectedRow {
+    pub answer: PromiseAnswer,
+    /// For people. No run compares it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub reason: String,
 }
 
 /// An expected verdict that is not a pass.
@@ -102,13 +144,9 @@ pub struct Expected {
     pub reason: String,
 }
 
-/// Whether an entry is about a case that no longer exists. `known` are the ids of the catalogue, and of what this run has added to it.
+/// Whether an entry is about a case that no longer exists. `known` are the ids of the catalogue.
 fn is_gone(id: &str, known: &BTreeSet<&str>) -> bool {
-    if id.starts_with(OWN) || known.contains(id) {
-        return false;
-    }
-    // Only a run that draws programs can tell that it no longer draws this one.
-    !id.starts_with(GENERATED) || known.iter().any(|it| it.starts_with(GENERATED))
+    !id.starts_with(OWN) && !id.starts_with(GENERATED) && !known.contains(id)
 }
 
 impl Expectations {
@@ -206,6 +244,10 @@ impl Expectations {
         self.expectations.retain(|id, _| !is_gone(id, ids));
         self.note_catalogue(ids);
         for run in self.without_doubtful_passes(runs, cases).iter() {
+            if run.id.starts_with(GENERATED) {
+                self.record_causes(run);
+                continue;
+            }
             let is_known_failure = self.listed_verdict(&run.id) == Verdict::Fail;
             let keeps_entry = run.verdict == Verdict::Pending
                 || run.is_faulty_case()
@@ -262,6 +304,9 @@ impl Expectations {
         failure: &Findings,
         tier: Tier,
     ) -> Option<(Standing, Vec<Change>)> {
+        if self.goes_by_causes(id) {
+            return Some(self.compare_causes(failure, tier));
+        }
         let known = self.differences.get(id)?;
         (self.listed_verdict(id) == Verdict::Fail).then(|| known.compare(failure, tier))
     }

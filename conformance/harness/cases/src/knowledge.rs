@@ -12,7 +12,8 @@
 //! | `differences` | chooses the row for a difference between two responses |
 //! | `doubts`, `changes` | the outcomes that some requests allow, and the states that a changing table may show |
 //! | `citation` | chooses the rule that a finding of a case cites |
-//! | `weight`, `loss` | say whether a difference has the evidence to fail a run |
+//! | `weight` | says whether a difference has the evidence to fail a run |
+//! | `loss` | says whether it is a lost or wrong item, backup or table |
 
 mod api;
 pub(crate) mod changes;
@@ -36,7 +37,8 @@ pub use differences::{
 };
 pub(crate) use differences::{is_unknown_member, row_of_member};
 pub use doubts::{Proviso, is_allowed};
-pub(crate) use loss::rule_of_loss;
+pub use loss::losses_in;
+pub(crate) use loss::{cause_of_items, losses_at, rule_of_loss};
 pub use request::{RequestFlaw, flaws_of};
 pub use weight::{Strictness, Weight};
 

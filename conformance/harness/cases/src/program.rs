@@ -28,6 +28,8 @@ pub use circumstances::{Circumstances, DAY_S};
 pub use kind::{GENERATED, ProgramKind};
 pub(crate) use templates::Templates;
 
+const TOKEN_LIFE_S: f64 = 600.0;
+
 /// The steps of a case, and what they need. A field that a case file also has means the same as there (`docs/cases.md`).
 #[derive(Clone, Debug, Default)]
 pub struct Program {
@@ -139,6 +141,24 @@ impl Program {
     pub fn waits_for_expiry(&self) -> bool {
         self.has_call("UpdateTimeToLive")
             && (self.waits_s() >= EXPIRY_WAIT_S_MIN || self.calls().any(|it| it.every_s.is_some()))
+    }
+
+    /// Whether it sends a transaction again after the ten minutes for which a service knows its token.
+    pub fn repeats_expired_token(&self) -> bool {
+        let mut first_sent_s = BTreeMap::new();
+        let mut now_s = 0.0;
+        for step in flattened(&self.steps) {
+            now_s += waits_s(std::slice::from_ref(step), LAG_WAIT_S);
+            let token = step
+                .call()
+                .and_then(|it| it.input.text("/ClientRequestToken"));
+            if token
+                .is_some_and(|it| now_s - *first_sent_s.entry(it).or_insert(now_s) >= TOKEN_LIFE_S)
+            {
+                return true;
+            }
+        }
+        false
     }
 
     pub fn datasets(&self) -> Vec<Dataset> {

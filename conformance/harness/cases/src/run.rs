@@ -30,7 +30,6 @@ pub use observe::refusals::PartialRefusal;
 pub use observe::service_clock::{time_of_day_s, wait_for_time_of_day};
 pub use observe::transient::relies_on_transient_status;
 pub use policy::Policy;
-pub use schedule::attempt::UNREPEATED;
 pub(crate) use schedule::attempt::run_alone;
 pub use schedule::case::{judge_case, judge_program};
 pub use schedule::outage::PROCESS_ENDED;
@@ -105,6 +104,8 @@ pub struct Shared {
     recorder: Option<Arc<Recorder>>,
     /// The log of the service, for work that never ends.
     pub incidents: lookback_reporting::incidents::IncidentLog,
+    /// The record of what the service has lost. Each attempt at a case appends to it.
+    pub losses: lookback_reporting::losses::LossRecord,
     /// Whether Lookback has started the service. Nothing is then left over, and clean-up does not wait in real time.
     pub service_ends_with_run: bool,
     /// If set, a prefix that overrides [`Options::prefix`], and the counter that numbers the cases.

@@ -89,6 +89,7 @@ impl From<&StoredResult> for CaseResult {
             reason: it.reason.clone().map(reason::read),
             failure: it.failure.as_ref().map(Findings::from),
             trail: Default::default(),
+            losses: Vec::new(),
             observed: it.observed.clone(),
             leftovers: it.leftovers.clone(),
             took_s: it.took_s,

@@ -1,6 +1,7 @@
 //! The result of a case.
 
 pub mod coverage;
+mod losses;
 pub mod reason;
 mod throttles;
 pub mod trail;
@@ -10,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::finding::{Blamed, Finding, Findings, Kind, Tier};
 use crate::words;
+pub use losses::{SeenLoss, UNREPEATED};
 use reason::{Reason, ReasonKind};
 pub use throttles::Throttles;
 pub use trail::Trail;
@@ -93,6 +95,8 @@ pub struct CaseResult {
     /// Real time that the case took, in seconds.
     pub took_s: f64,
     pub trail: Trail,
+    /// The losses that its runs have seen, whatever has become of its verdict. No file keeps them.
+    pub losses: Vec<SeenLoss>,
 }
 
 impl CaseResult {
@@ -107,6 +111,7 @@ impl CaseResult {
             leftovers: Vec::new(),
             took_s: 0.0,
             trail: Trail::default(),
+            losses: Vec::new(),
         }
     }
 
@@ -141,7 +146,7 @@ impl CaseResult {
         }
     }
 
-    /// Withdraws the verdict.
+    /// Withdraws the verdict, but not the [`Self::losses`].
     pub fn not_judged(self, why: String) -> Self {
         Self {
             verdict: Verdict::Indeterminate,

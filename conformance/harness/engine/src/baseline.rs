@@ -7,11 +7,13 @@
 //! 3. The driver has the command's [`Repeater`] repeat the suspects, in the order of the `queue`, until the
 //!    [trial](lookback_gate::baseline::Trial) has given each a standing.
 //! 4. At last the same trial decides about crashes and the other `incidents` of the change.
+//! 5. Whatever the trial has found, the change does not pass with `losses` that the baseline does not have.
 //!
 //! Only the trial can make a comparison end with "worse", so its bound on false alarms holds for defects of every kind and frequency.
 
 mod driver;
 mod incidents;
+mod losses;
 mod pair;
 mod queue;
 mod start;
@@ -20,6 +22,7 @@ mod whole_run;
 
 pub use driver::{Driver, Repeater};
 pub use incidents::Logs;
+pub use losses::{LossRecords, name_of_loss};
 pub use pair::{RunPair, SampleRun, Sighting};
 pub use queue::{Job, Listing, Suspect};
 pub use start::try_starts;

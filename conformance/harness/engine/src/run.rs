@@ -1,7 +1,7 @@
 //! Runs the programs of a source side by side, each on a process from the pool, and then those that need a second run.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
@@ -13,13 +13,14 @@ use lookback_cases::program::Program;
 use lookback_cases::run::{
     CaseResult, Options, Seat, Slot, TargetLost, Verdict, estimated_idle_s, judge_in,
 };
+use lookback_cases::verdict::SeenLoss;
 use lookback_cases::verdict::reason::ReasonKind;
 use lookback_client::Target;
 
 use crate::health::may_break_target;
 use crate::pool::{Lease, Pool};
 use crate::second_run::Budget;
-use crate::{RerunPolicy, Source};
+use crate::{RerunPolicy, Source, lock};
 
 /// Runs programs on one service.
 pub struct Engine {
@@ -30,6 +31,8 @@ pub struct Engine {
     next_number: AtomicUsize,
     /// The operations of which a request has got its connection closed.
     pub(crate) broken_operations: Mutex<BTreeSet<String>>,
+    /// What all runs of each program have lost, by its id, until its final result takes them.
+    losses: Mutex<BTreeMap<String, Vec<SeenLoss>>>,
 }
 
 /// The result of a program, with the other work that it may depend on.
@@ -84,6 +87,7 @@ impl Engine {
             policy,
             next_number: AtomicUsize::new(0),
             broken_operations: Mutex::default(),
+            losses: Mutex::default(),
         }
     }
 
@@ -98,7 +102,7 @@ impl Engine {
     }
 
     /// Runs the programs of a source, and tells `on_result` of each first result as it comes. Returns the final results, sorted by
-    /// id. Programs that may break the service run last.
+    /// id. Each has every loss that any run of its program has seen. Programs that may break the service run last.
     ///
     /// # Errors
     /// A service that Lookback has not started has become unreachable. Running programs are abandoned.
@@ -128,9 +132,27 @@ impl Engine {
         self.run_again(ended_last, &mut budget).await?;
         self.recount(&mut ended).await?;
 
-        let mut runs = Vec::from_iter(ended.into_iter().map(|it| it.run));
+        let mut runs = Vec::from_iter(ended.into_iter().map(|it| self.with_all_losses(it.run)));
         runs.sort_by(|one, other| one.result.id.cmp(&other.result.id));
         Ok(runs)
+    }
+
+    fn with_all_losses(&self, run: FirstRun) -> FirstRun {
+        let seen = lock(&self.losses).remove(&run.result.id);
+        FirstRun {
+            result: run.result.with_losses(&seen.unwrap_or_default()),
+            ..run
+        }
+    }
+
+    fn note_losses(&self, result: &CaseResult) {
+        let mut losses = lock(&self.losses);
+        for loss in &result.losses {
+            losses
+                .entry(result.id.clone())
+                .or_default()
+                .push(loss.clone());
+        }
     }
 
     /// The programs in the order in which they begin: the safe ones, and those that may break the service.
@@ -280,7 +302,9 @@ impl Engine {
         };
         let options = self.options_without_resume();
         let (result, _) = judge_in(seat, program, self.new_number(), &options).await;
-        Ok(lease.health().survive(program, result)?.leftovers)
+        let result = lease.health().survive(program, result)?;
+        self.note_losses(&result);
+        Ok(result.leftovers)
     }
 
     /// For a run whose result must not replace the one in the file of `--resume`.
@@ -309,6 +333,7 @@ impl Engine {
         }
         let (result, recording) = judge_in(seat, program, number, options).await;
         let result = health.survive(program, result)?;
+        self.note_losses(&result);
         let own_verdict = result.verdict;
         let result = self.with_outage(result);
         let mut result = health

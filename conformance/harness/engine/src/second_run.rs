@@ -1,10 +1,11 @@
 //! The one table of when a program runs again, and of what both results mean together.
 //!
-//! **A second run explains, and never erases.** A first failure stands, unless a cause of our own withdraws it.
+//! A second run explains a failure, which stands unless a cause of our own withdraws it. No row can withdraw a *loss*: the runner has
+//! appended that to the [record](lookback_reporting::losses), and [`Engine::run`] gives it back to the final result.
 //!
 //! | the first run | runs again | then |
 //! | --- | --- | --- |
-//! | failed after the clock had jumped over work or an interval | at once, with a careful [`clock`] | a pass withdraws the failure |
+//! | failed after the clock had jumped over work or an interval | at once, with a careful [`clock`] | a pass withdraws the failure, and leaves a loss in doubt |
 //! | met a [`crash`] | on an unused process | it fails if it crashes that too; the crash fails the run either way |
 //! | was throttled above a limit whose rate it tests | alone, and paced | both [count](combined) |
 //! | has no verdict, by chance | alone | the second result counts |

@@ -129,7 +129,7 @@ impl Entry {
     }
 }
 
-/// A row of the table of paths that differs between the builds.
+/// A row of the table of paths or of promises, as each build has it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ChangedRow {
     pub path: String,
@@ -150,6 +150,9 @@ pub struct Comparison {
     pub entries: Vec<Entry>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changed_rows: Vec<ChangedRow>,
+    /// With `--profile promises`: the row of each promise on both builds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub promises: Vec<ChangedRow>,
     /// Whether the command does not look for what got better.
     #[serde(skip)]
     pub is_one_sided: bool,

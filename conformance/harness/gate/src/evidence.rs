@@ -5,8 +5,8 @@
 //!
 //! | evidence | status |
 //! | --- | --- |
-//! | something unexpected was found, or an [incident](lookback_reporting::incidents) has no excuse | 1 |
-//! | a subject is missing, a check was inconclusive, or nothing at all was judged | 3 |
+//! | something unexpected was found, or a [loss](lookback_reporting::losses) or an [incident](lookback_reporting::incidents) has no excuse | 1 |
+//! | a subject is missing, a check was inconclusive, a loss is in doubt, or nothing at all was judged | 3 |
 //! | every subject was judged, is not offered, or was left out by an option | 0 |
 //!
 //! Errors, signals and the clean-up can only make that status [worse](crate::outcome::worse).
@@ -15,6 +15,7 @@ pub mod paths;
 
 use lookback_reporting::incidents::Incidents;
 use lookback_reporting::lines::wrapped;
+use lookback_reporting::losses::{Group, Losses};
 use serde::{Deserialize, Serialize};
 
 use crate::outcome::{FAILED, NOT_JUDGED};
@@ -64,6 +65,7 @@ pub struct Evidence {
     found: Vec<String>,
     inconclusive: Vec<String>,
     incidents: Incidents,
+    losses: Losses,
 }
 
 /// An exit status, with the reasons why it is not 0.
@@ -110,6 +112,19 @@ impl Evidence {
         &self.incidents
     }
 
+    /// Adds the losses of the service, with their excuses.
+    pub fn add_losses(&mut self, losses: &Losses) {
+        self.losses.extend(losses.iter().cloned());
+    }
+
+    pub fn losses(&self) -> &Losses {
+        &self.losses
+    }
+
+    fn has_found(&self) -> bool {
+        !self.found.is_empty() || self.losses.fail_run()
+    }
+
     /// Adds the reasons why checks were begun, and have no verdict.
     pub fn add_inconclusive(&mut self, reasons: impl IntoIterator<Item = String>) {
         self.inconclusive.extend(reasons);
@@ -127,35 +142,46 @@ impl Evidence {
         let mut reasons = [&self.found[..], &self.inconclusive].concat();
         let missing = Vec::from_iter(self.missing().map(|[subject, ..]| subject));
         // A defect is usually the reason why something behind it was not judged.
-        if !missing.is_empty() && self.found.is_empty() {
+        if !missing.is_empty() && !self.has_found() {
             reasons.push(format!("not judged: {}", missing.join(", ")));
         }
+        // Without another reason, a loss counts even if the report claims to tell it elsewhere.
+        let losses = match reasons.is_empty() {
+            true => self.losses.unexcused_groups(),
+            false => self.losses.untold(),
+        };
+        reasons.extend(losses.iter().map(reason_of_loss));
         let has_judged = self.asked.iter().any(|it| it.1 == Coverage::Judged);
         if reasons.is_empty() && !has_judged {
             reasons.push("nothing was judged".to_owned());
         }
-        let status = match (self.found.is_empty(), reasons.is_empty()) {
-            (false, _) => FAILED,
-            (true, false) => NOT_JUDGED,
-            (true, true) => 0,
+        let status = match (self.has_found(), reasons.is_empty()) {
+            (true, _) => FAILED,
+            (false, false) => NOT_JUDGED,
+            (false, true) => 0,
         };
         Decision { status, reasons }
     }
 
-    /// The last lines of a run: its incidents, and if it has found nothing, what is missing and what to type, and then [`Self::exclusions`].
+    /// The last lines of a run: its incidents and losses, and if it has found nothing, what is missing and what to type, and then [`Self::exclusions`].
     pub fn last_lines(&self, columns: Option<usize>) -> String {
-        let missing = self.missing().filter(|_| self.found.is_empty());
+        let missing = self.missing().filter(|_| !self.has_found());
         let lines = missing.map(|[subject, why, remedy]| {
             let line = format!("not judged: {subject}: {why}; {remedy}");
             wrapped(&line, 2, columns)
         });
-        self.incidents.text(columns) + &String::from_iter(lines) + &self.exclusions()
+        self.incidents_and_losses(columns) + &String::from_iter(lines) + &self.exclusions()
+    }
+
+    /// The paragraphs on the incidents, and on the losses that the report does not tell elsewhere.
+    pub fn incidents_and_losses(&self, columns: Option<usize>) -> String {
+        self.incidents.text(columns) + &self.losses.text(columns)
     }
 
     /// One line on what a pass says nothing about. Empty if that is nothing, or if the run has found something.
     pub fn exclusions(&self) -> String {
         let mut groups = Vec::<(String, Vec<&str>)>::new();
-        for (subject, coverage) in self.asked.iter().filter(|_| self.found.is_empty()) {
+        for (subject, coverage) in self.asked.iter().filter(|_| !self.has_found()) {
             let heading = match coverage {
                 Coverage::NotOffered => "not offered by the service".to_owned(),
                 Coverage::LeftOut(by) => format!("left out by {by}"),
@@ -176,8 +202,17 @@ impl Evidence {
     }
 }
 
+fn reason_of_loss(group: &Group<'_>) -> String {
+    match group.first.doubt {
+        Some(_) => format!("data may be lost: {}", group.summary()),
+        None => format!("data is lost or wrong: {}", group.summary()),
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use lookback_reporting::losses::{Excuse, Loss};
+
     use super::*;
 
     fn evidence(coverages: &[Coverage]) -> Evidence {
@@ -204,6 +239,27 @@ mod tests {
             assert_eq!(evidence.decide().status(), 3);
             evidence.add_found(["a loss".to_owned()]);
             assert_eq!(evidence.decide().status(), 1);
+        }
+    }
+
+    #[test]
+    fn only_an_excuse_lets_a_run_pass_beside_a_loss() {
+        for is_told in [false, true] {
+            for (doubt, excuse, status) in [
+                (None, None, 1),
+                (Some("the clock".to_owned()), None, 3),
+                (None, Some(Excuse::Expectations), 0),
+            ] {
+                let loss = Loss {
+                    doubt,
+                    excuse,
+                    is_told,
+                    ..Loss::default()
+                };
+                let mut evidence = evidence(&[Coverage::Judged]);
+                evidence.add_losses(&Losses::from_iter([loss]));
+                assert_eq!(evidence.decide().status(), status, "{evidence:?}");
+            }
         }
     }
 

@@ -204,6 +204,7 @@ async fn compare_accepting(
                 matchers: Arc::new(Matchers::new(&KnownCauses::default()).unwrap()),
                 prefix: "lb-test".to_owned(),
                 tears_down: false,
+                has_unmoved_timers: false,
             },
         }
     };

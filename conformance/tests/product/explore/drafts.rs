@@ -62,6 +62,7 @@ async fn a_cause_is_a_case_before_anything_is_shrunk() {
         matchers: Arc::new(Matchers::new(&KnownCauses::default()).unwrap()),
         prefix: "lb-test".to_owned(),
         tears_down: false,
+        has_unmoved_timers: false,
     };
     let plan = ItemSettings {
         seed: 7,

@@ -60,6 +60,7 @@ fn pair(target: TargetFactory, known: &KnownCauses) -> ServicePair {
         matchers: Arc::new(Matchers::new(known).unwrap()),
         prefix: "lb-test".to_owned(),
         tears_down: false,
+        has_unmoved_timers: false,
     }
 }
 

@@ -132,6 +132,7 @@ async fn saved_case(
         matchers: Arc::default(),
         prefix: "lb-test".to_owned(),
         tears_down: false,
+        has_unmoved_timers: false,
     };
     let plan = ItemSettings {
         seed: 7,

@@ -53,6 +53,7 @@ async fn saved(target: TargetFactory, has_drafts: bool) -> (Case, Option<String>
         matchers: Arc::default(),
         prefix: "lb-test".to_owned(),
         tears_down: false,
+        has_unmoved_timers: false,
     };
     let plan = ItemSettings {
         seed: 7,

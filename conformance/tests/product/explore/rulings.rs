@@ -46,6 +46,7 @@ fn pair(behaviour: Behaviour) -> ServicePair {
         matchers: Arc::new(Matchers::default().with_gate(gate)),
         prefix: "lb-test".to_owned(),
         tears_down: false,
+        has_unmoved_timers: false,
     }
 }
 

@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use lookback_cases::case::Case;
-use lookback_cases::corpus::Source;
+use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::expectations::Expectations;
 use lookback_cases::run::CaseResult;
 use lookback_command::{CommandError, ensure_updatable, update};
 use lookback_gate::files;
+
+use crate::report::{Report, promises};
 
 /// How much of the list of cases that do not exist a warning shows, in characters.
 const UNKNOWN_CHARS_MAX: usize = 200;
@@ -26,6 +28,8 @@ pub struct ExpectationFile {
     destination: Option<PathBuf>,
     /// How this run reaches the service, if the update is to record that.
     measured_with: Option<String>,
+    /// Whether the run draws all generated programs, so that an update keeps nothing of earlier ones.
+    replaces_generated: bool,
 }
 
 impl ExpectationFile {
@@ -84,6 +88,7 @@ impl ExpectationFile {
             display_path,
             destination: path.filter(|_| for_update),
             measured_with: None,
+            replaces_generated: false,
         })
     }
 
@@ -93,6 +98,11 @@ impl ExpectationFile {
             option.clone_into(&mut known.measured_with);
             self.measured_with = Some(option.to_owned());
         }
+    }
+
+    /// Lets the next update forget what the file lists of generated programs.
+    pub fn replace_generated(&mut self) {
+        self.replaces_generated = true;
     }
 
     /// The expectations, if the run has any.
@@ -126,6 +136,9 @@ impl ExpectationFile {
                 *known = current;
             }
             gone = known.unknown_among(ids).join(", ");
+            if self.replaces_generated {
+                known.forget_generated();
+            }
             known.record(runs, cases, ids, prefix, &today);
             if !versions.is_empty() {
                 known.versions = versions.to_vec();
@@ -137,6 +150,33 @@ impl ExpectationFile {
         }
         let updated = files::updated(&self.display_path, known.expectations.len(), "case");
         Ok(format!("{gone}{updated} not to pass\n"))
+    }
+
+    /// Records the rows of the promises, if the report has them and the file was opened for update.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn record_rows(&mut self, report: &Report) -> Result<(), CommandError> {
+        let rows = promises::expected_rows(report);
+        let (Some(destination), Some(known), false) =
+            (&self.destination, &mut self.known, rows.is_empty())
+        else {
+            return Ok(());
+        };
+        update(destination, || {
+            if let Some(current) = Expectations::read(destination)? {
+                *known = current;
+            }
+            known.promises.extend(rows.clone());
+            Ok(known.text())
+        })
+    }
+
+    /// Notes in the rows of the promises what the file says of them.
+    pub fn compare_rows(&self, report: &mut Report, corpus: &Corpus) {
+        if let Some(known) = &self.known {
+            promises::compare_with_expectations(report, corpus, known);
+        }
     }
 
     /// Warns of listed cases that do not exist, and of failures of which the file does not say how they fail.

@@ -236,7 +236,7 @@ pub struct CheckArgs {
     #[arg(long, value_enum, conflicts_with_all = ["endpoint", "aws"], help_heading = MODEL)]
     pub choices: Option<ChoiceMode>,
     /// The seed of the programs that --profile promises generates, and of --choices adversarial [default: 0]
-    #[arg(long, value_name = "N", conflicts_with = "baseline_build", help_heading = CASES)]
+    #[arg(long, value_name = "N", help_heading = CASES)]
     pub seed: Option<u64>,
 }
 

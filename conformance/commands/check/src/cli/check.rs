@@ -34,6 +34,7 @@ use lookback_command::{
 };
 use lookback_gate::baseline::publish_error;
 use lookback_reporting::incidents::IncidentLog;
+use lookback_reporting::losses::LossRecord;
 use lookback_service::aws;
 use lookback_service::setup::{self, TargetSetup};
 
@@ -124,6 +125,8 @@ struct CheckCommand<'a> {
     output: RequestedReports<'a>,
     /// What goes wrong with the service; beside a baseline, with the change.
     incidents: IncidentLog,
+    /// What that service has lost.
+    losses: LossRecord,
 }
 
 impl<'a> CheckCommand<'a> {
@@ -150,6 +153,9 @@ impl<'a> CheckCommand<'a> {
                 Some(_) => clock::START_CMD,
                 None => "endpoint",
             });
+        }
+        if selection.is_of_promises && selection.filters.is_empty() {
+            expectation_file.replace_generated();
         }
         let mut cases = selection.apply(&corpus.cases)?;
         if selection.is_of_promises {
@@ -188,6 +194,7 @@ impl<'a> CheckCommand<'a> {
             resume_store,
             output,
             incidents: IncidentLog::default(),
+            losses: LossRecord::default(),
         })
     }
 
@@ -202,9 +209,14 @@ impl<'a> CheckCommand<'a> {
         lookback_command::accept_options();
         print(&notice);
         let runs = invocation::with_earlier_results(store, Vec::new());
-        let update_message = self.update_expectations(&runs, &Options::new());
+        let mut update_message = self.update_expectations(&runs, &Options::new());
         let mut report = self.report_of(&runs, None, 0.0);
         promises::add_throttles(&mut report.promises, &store.state().throttles);
+        update_message = self
+            .expectation_file
+            .record_rows(&report)
+            .and(update_message);
+        self.expectation_file.compare_rows(&mut report, self.corpus);
         let mut evidence = self
             .args
             .evidence(self.selection, self.corpus, &report, &runs);
@@ -256,6 +268,18 @@ impl<'a> CheckCommand<'a> {
 
     /// `setup` is absent if the target was not contacted.
     fn report_of(&self, runs: &[CaseResult], setup: Option<&TargetSetup>, took_s: f64) -> Report {
+        self.report_in(self.corpus, runs, &self.losses, setup, took_s)
+    }
+
+    /// The report of one of several services, or with a `corpus` that has further programs.
+    fn report_in(
+        &self,
+        corpus: &Corpus,
+        runs: &[CaseResult],
+        losses: &LossRecord,
+        setup: Option<&TargetSetup>,
+        took_s: f64,
+    ) -> Report {
         let (args, description) = (self.args, setup.map(|it| &it.description));
         let target = TargetReport {
             name: description.map_or_else(|| args.resumed_target_name(), |it| it.name.clone()),
@@ -264,7 +288,7 @@ impl<'a> CheckCommand<'a> {
             movable_clock: description.is_some_and(|it| it.movable_clock),
         };
         let info = args.run_info(self.selection, &self.expectation_file, target, took_s);
-        let criteria = args.criteria(self.corpus, &self.expectation_file, setup);
-        self.output.report(self.corpus, runs, &criteria, info)
+        let criteria = args.criteria(corpus, &self.expectation_file, setup);
+        self.output.report(corpus, runs, losses, &criteria, info)
     }
 }

@@ -2,6 +2,7 @@
 
 mod defects;
 mod gaps;
+mod promises;
 mod sides;
 
 pub(crate) use defects::name_of_cause;
@@ -13,7 +14,7 @@ use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing as CaseStanding;
 use lookback_cases::run::Verdict;
 use lookback_command::counted;
-use lookback_engine::baseline::{RunPair, Sighting, Suspects};
+use lookback_engine::baseline::{LossRecords, RunPair, Sighting, Suspects};
 use lookback_gate::baseline::{BaselineStanding, ChangedRow, Comparison, Entry};
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
@@ -33,7 +34,6 @@ struct Sources<'a> {
     corpus: &'a Corpus,
     /// That of the change.
     report: &'a Report,
-    of_baseline: &'a Report,
 }
 
 impl Sources<'_> {
@@ -64,14 +64,21 @@ impl Sources<'_> {
     }
 }
 
-/// Adds the entries, the changed rows, and the `incidents` and the `evidence` about the change to `comparison`. `reports` are those of the baseline and of the change, and `command`
+/// What has gone wrong with the builds beyond their results.
+pub struct Troubles<'a> {
+    /// Those of the change.
+    pub incidents: Incidents,
+    pub losses: LossRecords<'a>,
+}
+
+/// Adds the entries, the changed rows, the `troubles` and the `evidence` about the change to `comparison`. `reports` are those of the baseline and of the change, and `command`
 /// repeats the whole run. In the report that is returned, only the cases of failing entries are unexpected or unsettled.
 pub fn conclude(
     suspects: &CaseSuspects<'_>,
     corpus: &Corpus,
     [of_baseline, mut report]: [Report; 2],
     command: &str,
-    incidents: Incidents,
+    troubles: Troubles<'_>,
     comparison: &mut Comparison,
     evidence: impl FnOnce(&Report) -> Evidence,
 ) -> (Report, Outcome) {
@@ -80,10 +87,22 @@ pub fn conclude(
         suspects,
         corpus,
         report: &report,
-        of_baseline: &of_baseline,
     };
     let mut entries = sources.defects(command);
     entries.extend(sources.gaps(command, &of_change));
+    let listed_count = entries.len();
+    let losses = suspects.conclude_losses(troubles.losses, &mut entries);
+    for entry in entries.split_off(listed_count) {
+        let ids = entry.cases.clone();
+        entries.push(sources.listed(entry, ids));
+    }
+    let is_accepted = |id: &str| suspects.rules.accepted.contains(id);
+    entries.extend(promises::unexplained(
+        [&of_baseline, &report],
+        &entries,
+        is_accepted,
+    ));
+    comparison.promises = promises::rows([&of_baseline, &report]);
     entries.sort_by_key(|it| it.standing);
     let mut standings = BTreeMap::new();
     for entry in entries {
@@ -110,7 +129,9 @@ pub fn conclude(
         case.standing = *standings.get(&case.id).unwrap_or(&CaseStanding::Expected);
     }
     let mut evidence = evidence(&with_repetitions(report.clone(), suspects, |it| &it.change));
-    evidence.add_incidents(incidents);
+    evidence.add_incidents(troubles.incidents);
+    evidence.add_losses(&losses);
+    report.losses = losses;
     *comparison = std::mem::take(comparison).resting_on(evidence);
     let mut outcome = Outcome::decided(comparison.whole_evidence(), "");
     outcome.text = comparison.conclusion();

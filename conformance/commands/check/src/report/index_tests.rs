@@ -72,6 +72,7 @@ fn reported(corpus: &Corpus, part: &str) -> String {
         observed: Vec::new(),
         leftovers: Vec::new(),
         took_s: 0.0,
+        losses: Vec::new(),
         trail: Default::default(),
     }));
     assert!(!runs.is_empty(), "{part}");

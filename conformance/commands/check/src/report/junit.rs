@@ -20,6 +20,7 @@ pub fn render(report: &Report, outcome: &Outcome) -> Result<String, quick_junit:
     let cases = cases.filter(|_| !outcome.is_of_promises).map(test);
     let tests = promises::junit_tests(report, outcome.is_of_promises).chain(cases);
     let tests = tests.chain(outcome.incidents().tests("check"));
+    let tests = tests.chain(outcome.losses().tests("check"));
     let (tests, outcome) = (tests.collect(), (outcome.status, &*outcome.text));
     junit::render(&report.target.name, report.took_s, tests, outcome)
 }

@@ -9,11 +9,12 @@ use lookback_command::{INTERRUPTED, counted};
 use lookback_gate::evidence::Evidence;
 use lookback_gate::outcome::{FAILED, NOT_JUDGED, nothing_unexpected, worse};
 use lookback_reporting::incidents::Incidents;
+use lookback_reporting::losses::{Loss, Losses};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::levels::Level;
-use super::{CaseReport, Report};
+use super::{CaseReport, Report, promises};
 
 const PENDING: &str = "pending";
 
@@ -68,7 +69,7 @@ impl Outcome {
         }
         evidence.add_inconclusive(why_nothing_is_judged(report).map(str::to_owned));
         evidence.add_judged("cases", cases().any(CaseReport::is_judged));
-        Self::decided(evidence, &success)
+        Self::of_report(report, evidence, &success, |it| report.tells(it))
     }
 
     /// The outcome of a run that only has to reach `level`. The status of a soak that the level requires is added by the caller.
@@ -86,7 +87,8 @@ impl Outcome {
                 (false, _) => evidence.add_found([missed]),
             }
         }
-        Self::decided(evidence, &format!("the level {name} is reached"))
+        let success = format!("the level {name} is reached");
+        Self::of_report(report, evidence, &success, |it| report.tells(it))
     }
 
     /// The outcome of a run that is about the promises.
@@ -94,8 +96,21 @@ impl Outcome {
         evidence.add_inconclusive(pending_cases(report));
         Self {
             is_of_promises: true,
-            ..Self::decided(evidence, success)
+            ..Self::of_report(report, evidence, success, |it| promises::tells(report, it))
         }
+    }
+
+    /// Whatever the question of a run is, its losses count. `is_told` says which of them its report shows anyway.
+    fn of_report(
+        report: &Report,
+        mut evidence: Evidence,
+        success: &str,
+        is_told: impl Fn(&Loss) -> bool,
+    ) -> Self {
+        let mut losses = report.losses.clone();
+        losses.mark_told(is_told);
+        evidence.add_losses(&losses);
+        Self::decided(evidence, success)
     }
 
     /// `success` is the text of status 0.
@@ -115,13 +130,17 @@ impl Outcome {
     /// See [`Evidence::last_lines`].
     pub(crate) fn last_lines(&self, columns: Option<usize>) -> String {
         match self.is_of_promises {
-            true => self.incidents().text(columns),
+            true => self.evidence.incidents_and_losses(columns),
             false => self.evidence.last_lines(columns),
         }
     }
 
     pub(crate) fn incidents(&self) -> &Incidents {
         self.evidence.incidents()
+    }
+
+    pub(crate) fn losses(&self) -> &Losses {
+        self.evidence.losses()
     }
 
     /// Merges in the exit status and message of another phase of the run, such as its soak test. Status 0 changes nothing; of

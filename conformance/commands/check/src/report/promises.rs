@@ -11,11 +11,14 @@
 //!
 //! Otherwise the promise is kept, and its row names the optional cases that were left out. Of several cases with the same answer, the
 //! plainest gives the reason. A row that is left standing then depends on the [`generated`] programs, and a failure of a long history
-//! gets its reason from [shrinking](Shrunk).
+//! gets its reason from [shrinking](Shrunk). At last, no row stays kept beside a [loss](losses) on its path, whichever case has seen that.
+//! With [expectations](expected), only the rows that they do not list fail the run.
 
 mod breach;
+mod expected;
 mod formats;
 mod generated;
+mod losses;
 mod rates;
 mod shrunk;
 mod sparing;
@@ -24,6 +27,7 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
+pub use lookback_cases::expectations::PromiseAnswer as Answer;
 use lookback_cases::finding::{Finding, RecoveryPath, StepKind, Tier, Verdict, Wanted};
 use lookback_cases::verdict::Throttles;
 use lookback_cases::verdict::reason::{Prerequisite, Reason, ReasonKind};
@@ -31,6 +35,7 @@ use lookback_cases::words;
 use lookback_client::Need;
 use lookback_command::counted;
 use lookback_gate::evidence::{Coverage, Evidence};
+use lookback_gate::outcome::nothing_unexpected;
 use lookback_reporting::story::Story;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -39,8 +44,10 @@ use super::causes::most_important;
 use super::{CaseReport, Outcome, Report};
 use crate::check::{Promise, Sampled, Selection};
 use breach::Breach;
+pub use expected::{compare_with_expectations, expected_rows};
 pub(crate) use formats::junit_tests;
-pub use formats::{MARKS, markdown, section, text};
+pub use formats::{MARKS, extent, markdown, section, text};
+pub(super) use losses::tells;
 pub use shrunk::Shrunk;
 pub(crate) use sparing::TableOfPromises;
 
@@ -48,28 +55,6 @@ pub(crate) use sparing::TableOfPromises;
 pub const PROFILE: &str = "promises";
 /// No `--max-wait` is suggested for a case that waits longer, in seconds.
 const REAL_WAIT_S_MAX: f64 = 3600.0;
-
-/// What a run has shown of a promise.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-#[schemars(rename = "PromiseAnswer")]
-pub enum Answer {
-    Kept,
-    Broken,
-    NotOffered,
-    NotJudged,
-}
-
-impl Answer {
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Kept => "kept",
-            Self::Broken => "broken",
-            Self::NotOffered => "not offered",
-            Self::NotJudged => "not judged",
-        }
-    }
-}
 
 /// One promise, and whether the service keeps it.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -98,6 +83,12 @@ pub struct PromiseRow {
     /// What the service has done where the promise leaves it a choice, and other defects that its programs have met.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub seen: Vec<String>,
+    /// Whether it is not kept, and the expectations say so.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_expected: bool,
+    /// What the expectations say of it, if the run has them and they have its row.
+    #[serde(skip)]
+    expected_answer: Option<Answer>,
     /// Whether it is not judged only because the test setup leaves out a part, and the rest is kept.
     #[serde(skip)]
     is_partly_kept: bool,
@@ -144,6 +135,8 @@ impl PromiseRow {
             case: None,
             left_out: Vec::new(),
             seen: Vec::new(),
+            is_expected: false,
+            expected_answer: None,
             is_partly_kept: false,
             breach: None,
             is_vague: false,
@@ -175,7 +168,19 @@ impl PromiseRow {
 
     /// Whether it gives status 3.
     fn is_inconclusive(&self) -> bool {
-        self.answer == Answer::NotJudged && !self.is_partly_kept
+        let was_judged = self.expected_answer == Some(Answer::Kept);
+        self.answer == Answer::NotJudged
+            && !self.is_expected
+            && (was_judged || !self.is_partly_kept)
+    }
+
+    /// Whether it gives status 1.
+    fn fails(&self) -> bool {
+        match self.answer {
+            Answer::Broken => !self.is_expected,
+            Answer::NotOffered => self.expected_answer == Some(Answer::Kept),
+            Answer::Kept | Answer::NotJudged => false,
+        }
     }
 }
 
@@ -192,6 +197,8 @@ enum PromiseSign {
     TakesDays(String),
     /// The service has rejected the set-up of its table.
     LacksSetting,
+    /// It has failed, but no strong evidence says that the service is wrong.
+    WeakFailure,
     Kept,
 }
 
@@ -204,7 +211,7 @@ impl PromiseSign {
             Self::LeftOut(_) => 3,
             Self::Hurried(_) => 4,
             Self::TakesDays(_) => 5,
-            Self::LacksSetting | Self::Kept => 6,
+            Self::LacksSetting | Self::WeakFailure | Self::Kept => 6,
         }
     }
 
@@ -220,6 +227,7 @@ impl PromiseSign {
 pub fn whole_rows(corpus: &Corpus, report: &Report, shrunk: &[Shrunk]) -> Vec<PromiseRow> {
     let mut rows = rows(corpus, report);
     generated::add(&mut rows, corpus, report, shrunk);
+    losses::add(&mut rows, report);
     for row in &mut rows {
         shrunk::add(row, shrunk);
     }
@@ -262,7 +270,9 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
             shown if sampled.is_optional && shown.has_not_run() => {
                 left_out.push(sampled.about.clone())
             }
-            PromiseSign::LacksSetting => left_out.push(sampled.about.clone()),
+            PromiseSign::LacksSetting | PromiseSign::WeakFailure => {
+                left_out.push(sampled.about.clone())
+            }
             // The path works, so this case lacks something else.
             PromiseSign::NotOffered(why) if has_kept_history => {
                 left_out.push(format!("{} ({why})", sampled.about))
@@ -309,7 +319,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
             (Answer::NotJudged, Some(why), None)
         }
         Some((_, PromiseSign::NotOffered(why))) => (Answer::NotOffered, Some(why), None),
-        Some((_, PromiseSign::Kept | PromiseSign::LacksSetting)) => {
+        Some((_, PromiseSign::Kept | PromiseSign::LacksSetting | PromiseSign::WeakFailure)) => {
             let choice = choices(report, promise, true).pop();
             (Answer::Kept, choice.map(str::to_owned), None)
         }
@@ -417,7 +427,7 @@ fn shown(corpus: &Corpus, report: &Report, promise: &Promise, sampled: &Sampled)
     if let Some(breach) = breaches.iter().find(is_new) {
         let how = breach::reason(promise, sampled.otherwise.as_deref(), case, breach);
         return match run.is_weak() {
-            true => PromiseSign::Stopped(format!("{}, which may be allowed", how.words)),
+            true => PromiseSign::WeakFailure,
             false => PromiseSign::Broken(how),
         };
     }
@@ -513,15 +523,36 @@ pub fn outcome(report: &Report, mut evidence: Evidence) -> Outcome {
         evidence.add(row.id, coverage);
     }
     let count = |answer| rows.iter().filter(|it| it.answer == answer).count();
-    let share = |answer: Answer| {
-        let verb = if count(answer) == 1 { "is" } else { "are" };
-        let all = counted(rows.len(), "promise");
-        format!("{} of {all} {verb} {}", count(answer), answer.word())
+    let share = |count: usize, state: &str| {
+        let verb = if count == 1 { "is" } else { "are" };
+        format!(
+            "{count} of {} {verb} {state}",
+            counted(rows.len(), "promise")
+        )
     };
-    evidence.add_found((count(Answer::Broken) > 0).then(|| share(Answer::Broken)));
-    let success = match count(Answer::Kept) == rows.len() {
-        true => format!("all {} promises are kept", rows.len()),
-        false => format!("{}, and none is found broken", share(Answer::Kept)),
+    let expected_count = rows
+        .iter()
+        .filter(|it| it.answer == Answer::Broken && it.is_expected)
+        .count();
+    let failing = |answer| {
+        rows.iter()
+            .filter(|it| it.answer == answer && it.fails())
+            .count()
+    };
+    if let broken @ 1.. = failing(Answer::Broken) {
+        evidence.add_found([match expected_count {
+            0 => share(broken, "broken"),
+            _ => share(broken, "broken in a way that is not expected"),
+        }]);
+    }
+    if let withdrawn @ 1.. = failing(Answer::NotOffered) {
+        evidence.add_found([share(withdrawn, "no longer offered")]);
+    }
+    evidence.add_found(expected::repairs(report));
+    let success = match (count(Answer::Kept), expected_count) {
+        (kept, _) if kept == rows.len() => format!("all {kept} promises are kept"),
+        (kept, 0) => format!("{}, and none is found broken", share(kept, "kept")),
+        _ => nothing_unexpected(expected_count, "broken promise", "broken promises"),
     };
     Outcome::of_promises(report, evidence, &success)
 }

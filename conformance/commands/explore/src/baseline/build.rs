@@ -164,6 +164,10 @@ impl SampleRun for SampleResult {
         &self.results
     }
 
+    fn of_case(&self) -> Option<&CheckedRun> {
+        self.case.as_deref()
+    }
+
     fn is_behind(&self, other: &Self) -> bool {
         match (&self.case, &other.case) {
             (Some(own), Some(other)) => own.is_behind(other),

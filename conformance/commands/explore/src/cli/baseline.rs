@@ -278,10 +278,11 @@ impl ExploreCommand<'_> {
         // A service may offer no way to recover items. As in a run without a baseline, the item programs alone then judge it.
         let has_recovery = searched.recovery.programs > 0;
         let has_item_programs = args.focus()? != Focus::Recovery;
-        let entries = builds.entries(has_recovery, has_item_programs).await;
+        let mut entries = builds.entries(has_recovery, has_item_programs).await;
         let deciding = builds.decide_incidents(self.logs());
         let progress = || "repeating what may have crashed the service".to_owned();
         monitor.watch(progress, deciding).await?;
+        let losses = builds.conclude_losses(&mut entries);
         let total_s = self.started.elapsed().as_secs_f64();
         let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
         let comparison = Comparison {
@@ -297,6 +298,7 @@ impl ExploreCommand<'_> {
         // whatever was asked for but not judged, so that a run which has compared too little cannot pass.
         let mut evidence = Builds::evidence(&searched.recovery, searched.items.programs);
         evidence.add_incidents(builds.incidents(self.logs()));
+        evidence.add_losses(&losses);
         let mut comparison = comparison.resting_on(evidence);
         // Standings are ordered worst first, so this selects the entries that prevent a pass.
         for entry in &mut comparison.entries {

@@ -249,6 +249,11 @@ impl ExploreCommand<'_> {
         if self.args.focus()? != Focus::Items && may_continue(explorer, &summary) {
             explorer.explore_saving(&mut summary, drafts).await;
         }
+        let settings = explorer.settings();
+        // A search that ends at its first finding has dropped the programs that were still running, so that its report is repeatable.
+        if settings.keeps_going || !summary.has_new_findings() {
+            summary.add_untold_losses(&settings.shared.losses, &settings.gate);
+        }
         if explorer.time_limit().has_given_up() {
             summary.not_compared.push(GIVEN_UP.to_owned());
         }

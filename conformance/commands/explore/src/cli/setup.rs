@@ -94,16 +94,11 @@ impl ExploreCommand<'_> {
         target: &OpenedService,
     ) -> Arc<CampaignControl> {
         let budget = self.args.time_budget();
-        // True if Lookback has started the service and advances its wall clock, but not the monotonic clock that its timers use.
-        let has_unmoved_timers = target
-            .instance()
-            .is_some_and(|it| it.has_moved_clock() && it.monotonic() != Monotonic::Moved);
         Arc::new(CampaignControl {
             wait_max: Some(Duration::from_secs(settings.wait_s_max)),
             searches_until: budget.map(|it| self.started + it.for_search),
             time_limit: settings.shared.time_limit.clone(),
             confirms: settings.confirms,
-            has_unmoved_timers,
             incidents: target.setup.incidents.clone(),
             ..CampaignControl::default()
         })
@@ -123,6 +118,11 @@ impl ExploreCommand<'_> {
             .any(|it| it.has_movable_clock() && !it.is_in_process());
         // An in-process model is dropped with its program, so its tables need not be deleted.
         let are_both_in_process = target.is_in_process() && reference.is_in_process();
+        // Beside a baseline, a timer that stands still does so on both builds.
+        let has_unmoved_timers = !self.args.has_baseline()
+            && target
+                .instance()
+                .is_some_and(|it| it.has_moved_clock() && it.monotonic() != Monotonic::Moved);
         let pair = ServicePair {
             target: target.item_factory(),
             reference: reference.factory.clone(),
@@ -130,6 +130,7 @@ impl ExploreCommand<'_> {
             matchers: Arc::new(matchers),
             prefix: target.item_prefix(),
             tears_down: !are_both_in_process,
+            has_unmoved_timers,
         };
         // A wait of one program would move the service's clock for all, and so end the tokens of the others too early.
         let jobs = if shares_movable_clock {

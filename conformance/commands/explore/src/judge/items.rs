@@ -54,6 +54,9 @@ pub struct ServicePair {
     /// Whether to delete the tables of a program when it ends. That is needless if both services are in-process models, which are dropped
     /// with the program.
     pub tears_down: bool,
+    /// Whether Lookback advances the target's wall clock, but not its monotonic clock. A token may then not expire on a correct target, so
+    /// the steps that depend on such a timer are left out.
+    pub has_unmoved_timers: bool,
 }
 
 impl ServicePair {
@@ -111,6 +114,7 @@ impl ServicePair {
             equivalent: &self.permitted,
             reference: &reference,
             target: &target,
+            has_unmoved_timers: self.has_unmoved_timers,
         };
         let program_result = execute(services, tolerates_wording, steady_failure).await;
         let is_reachable = program_result.lost.is_none();

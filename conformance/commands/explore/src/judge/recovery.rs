@@ -5,6 +5,7 @@
 //!   a [`FailureGroup`]. `fields` adds the wrong fields of responses, and `faults` says which findings show only with an injected fault.
 //! - `paths`, `coverage` and `goals` count what has been tested. A *path* is a way to recover items, such as a backup, and a *goal* is
 //!   something that a run should try at least once.
+//! - `losses` adds the lost data for which no finding stands.
 //! - `passed_steps` tells a new defect from a known one with the same symptom.
 //! - `probes` decides whether the service offers a feature.
 //!
@@ -17,6 +18,7 @@ mod faults;
 mod fields;
 mod findings;
 pub(crate) mod goals;
+mod losses;
 mod passed_steps;
 mod paths;
 mod probes;

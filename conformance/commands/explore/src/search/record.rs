@@ -42,6 +42,7 @@ impl Explorer {
 
         let findings = execution.findings(gate);
         self.record_early_end(summary, execution, &findings);
+        summary.note_told_losses(&execution.run.losses, &findings, gate);
         // One step may differ in several places with the same cause, which counts as one occurrence.
         let mut seen = BTreeSet::new();
         for finding in findings {

@@ -16,6 +16,7 @@ use lookback_cases::case::{Case, load};
 use lookback_cases::finding::{Findings, Tier};
 use lookback_cases::run::{TargetLost, Verdict};
 use lookback_cases::stored::outline::by_step;
+use lookback_cases::verdict::SeenLoss;
 use lookback_cases::{story, words};
 use lookback_command::CommandError;
 use lookback_gate::folder::Contents;
@@ -211,7 +212,9 @@ impl Explorer {
             summary.replayed += 1;
             let detail = format!("{}: {}", case.id, explanation(&run));
             let outcome = match (&run.failure, run.verdict) {
-                (Some(findings), _) => self.record_failure(case, findings, detail, summary, drafts),
+                (Some(findings), _) => {
+                    self.record_failure(case, (findings, &run.losses), detail, summary, drafts)
+                }
                 // A case that only records responses has nothing to pass or fail.
                 (None, Verdict::Unspecified) if case.unspecified.is_some() => {
                     summary.only_observed += 1;
@@ -243,7 +246,7 @@ impl Explorer {
     fn record_failure(
         &self,
         case: &Case,
-        findings: &Findings,
+        (findings, losses): (&Findings, &[SeenLoss]),
         detail: String,
         summary: &mut RecoverySummary,
         drafts: Option<&Drafts>,
@@ -265,6 +268,7 @@ impl Explorer {
             Recurrence::Different | Recurrence::Unrelated => ReplayOutcome::FailsDifferently,
         };
         summary.saved_causes.insert(finding.cause.clone());
+        summary.note_told_losses(losses, std::slice::from_ref(&finding), &self.settings.gate);
         summary.add(finding, &self.settings.gate);
         outcome
     }

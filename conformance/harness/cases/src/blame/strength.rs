@@ -63,6 +63,11 @@ impl CaseEvidence {
         }
     }
 
+    /// The id of the clause that the case is about.
+    pub fn clause(&self) -> &str {
+        &self.case_clause
+    }
+
     /// Finds a well supported clause that wrong data violates, and returns its strength and id. Returns `None` if there is
     /// none, or if the case's own expectations are already well supported.
     ///

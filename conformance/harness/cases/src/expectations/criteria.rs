@@ -3,7 +3,7 @@
 //!
 //! The decision is a `Standing`.
 //!
-//! Differences outside `--tier` are ignored, and a user's own cases are never new. If a case has changed since its failure was
+//! A [loss](super::losses) that the file does not list is never expected. Other differences outside `--tier` are ignored, and a user's own cases are never new. If a case has changed since its failure was
 //! listed, a difference that the entry lacks is inconclusive: it may be a known one under another name, or one that the case did
 //! not look for. A listed case without `differences` may fail in any way, so `check` warns about it.
 //!
@@ -14,13 +14,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_reporting::losses::Losses;
+
 use super::changes::Change;
 use super::ran::Age;
 use super::standing::Rules;
 use super::{KnownDifferences, Standing};
 use crate::blame::strength::CaseEvidence;
 use crate::corpus::Corpus;
-use crate::finding::{Finding, Tier};
+use crate::finding::{Finding, Findings, Tier};
 use crate::knowledge::Weight;
 use crate::stored::expectations::migrate;
 use crate::verdict::{CaseResult, Verdict, counting_only};
@@ -102,6 +104,21 @@ impl Criteria {
 
     /// Whether a result is expected, unexpected, a failure on weak evidence, or inconclusive.
     pub fn standing_of(&self, run: &CaseResult) -> Standing {
+        let standing = self.standing_of_verdict(run);
+        if !matches!(standing, Standing::Expected | Standing::Weak) {
+            return standing;
+        }
+        let losses = Losses::from_iter(self.losses_of(run));
+        if losses.fail_run() {
+            Standing::Unexpected
+        } else if losses.unexcused().next().is_some() {
+            Standing::Unsettled
+        } else {
+            standing
+        }
+    }
+
+    fn standing_of_verdict(&self, run: &CaseResult) -> Standing {
         let standing = match self.standing_even_if_new(run) {
             // Without its findings or its case, the evidence for a stored failure is not known.
             Standing::Weak if run.failure.is_none() || self.placeholders.contains(&run.id) => {
@@ -143,7 +160,7 @@ impl Criteria {
 
     /// Whether a result is not as expected, and the expectation file is too old to tell whether the service has changed.
     pub fn needs_update(&self, run: &CaseResult) -> bool {
-        matches!(self.age_of(run), Age::Outdated | Age::Unknown)
+        self.age_of(run) != Age::Current
             && matches!(
                 self.standing_of(run),
                 Standing::Unexpected | Standing::Unsettled
@@ -156,12 +173,17 @@ impl Criteria {
             && self.standing_even_if_new(run) != Standing::Expected
     }
 
+    /// How much a failure of the case with this id counts. A user's own case needs no evidence.
+    pub(super) fn weight(&self, id: &str, failure: Option<&Findings>) -> Weight {
+        let evidence = self
+            .case_evidence
+            .get(id)
+            .filter(|_| !id.starts_with(super::OWN));
+        evidence.map_or(Weight::Firm, |it| it.weight(failure))
+    }
+
     fn standing_even_if_new(&self, run: &CaseResult) -> Standing {
-        let case_evidence = self.case_evidence.get(&run.id);
-        // A user's own case needs no evidence.
-        let weight = case_evidence
-            .filter(|_| !run.id.starts_with(super::OWN))
-            .map_or(Weight::Firm, |it| it.weight(run.failure.as_ref()));
+        let weight = self.weight(&run.id, run.failure.as_ref());
         if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {
             let counted = self.restricted_to_tiers(run);
             return self

@@ -161,6 +161,12 @@ impl KnownDifferences {
         entries.iter().all(|it| self.count(it).is_some())
     }
 
+    /// Whether any difference is known at the step of a finding.
+    pub(super) fn has_step_of(&self, finding: &Finding) -> bool {
+        let mut entries = self.entries().filter(|it| it.tier.is_some());
+        entries.any(|it| it.step.position == finding.step.position)
+    }
+
     /// The entries about data that `found` lacks, except those whose count depends on timing.
     pub(super) fn data_entries_missing_from<'a>(
         &'a self,

@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::{Expectations, OWN, is_gone};
 use crate::case::Case;
+use crate::program::GENERATED;
 use crate::verdict::{CaseResult, Verdict};
 
 /// The fields of a case file that do not decide which responses it accepts.
@@ -116,7 +117,9 @@ impl Expectations {
     /// the others look new.
     pub(super) fn note_catalogue(&mut self, ids: &std::collections::BTreeSet<&str>) {
         if self.ran.is_empty() {
-            let built_in = ids.iter().filter(|id| !id.starts_with(OWN));
+            let built_in = ids
+                .iter()
+                .filter(|id| !id.starts_with(OWN) && !id.starts_with(GENERATED));
             self.not_run = built_in.map(|id| (*id).to_owned()).collect();
         }
         self.not_run.retain(|id| ids.contains(id.as_str()));

@@ -100,9 +100,7 @@ impl Rules {
             (Verdict::Fail, _) if is_weak && known.is_none() => Standing::Weak,
             (Verdict::Unsupported, Verdict::Pass) if !self.wants_everything => Standing::Expected,
             // A generated program may only have asked whether the service offers a feature.
-            (Verdict::Unsupported, Verdict::Pass)
-                if run.id.starts_with(GENERATED) && recorded_verdict.is_none() =>
-            {
+            (Verdict::Unsupported, Verdict::Pass) if run.id.starts_with(GENERATED) => {
                 Standing::Expected
             }
             _ => Standing::Unexpected,

@@ -1,13 +1,18 @@
-//! Tells whether a failure shows that a table, a backup or an item is gone.
+//! Tells whether a failure shows a *loss*: a table or a backup that is gone, or items that are missing or wrong.
 //!
 //! A case may rest on a single source, but that these last is documented. So a loss breaks a rule of its own, whatever its case is about.
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::wire::Operation;
+use lookback_reporting::losses::Loss;
 use serde_json::Value;
 
 use super::api::is_about_items;
-use crate::finding::{Finding, Got, Kind, Mismatch, StepKind, Wanted};
+use crate::finding::{
+    Blamed, Finding, Findings, Got, Harm, Kind, Mismatch, RecoveryPath, StepKind, Wanted,
+};
+use crate::program::Program;
+use crate::words;
 
 const LASTING_WRITES: &str = "ITEM-024";
 const LASTING_BACKUPS: &str = "LIFECYCLE-010";
@@ -48,21 +53,77 @@ const CLAUSES_ABOUT_EXISTENCE: [(&str, Missing); 8] = [
     ("EXPORT-INCR-018", Missing::Item),
 ];
 
-/// The rule that some `findings` break by showing a loss. `clause` is the one that their expectations rest on.
+/// The losses that a failure of this program shows, each with its finding.
+pub fn losses_in<'f>(program: &Program, failure: &'f Findings) -> Vec<(Loss, &'f Finding)> {
+    let path_of_step = |index| RecoveryPath::served_by(program, program.steps.get(index)?);
+    let clause = program.clause().unwrap_or_default();
+    losses_at(&program.id, clause, failure, path_of_step)
+}
+
+/// [`losses_in`] for a case with this id and clause. `path_of_step` says which path the step with an index serves.
+pub(crate) fn losses_at<'f>(
+    id: &str,
+    clause: &str,
+    failure: &'f Findings,
+    path_of_step: impl Fn(usize) -> Option<RecoveryPath>,
+) -> Vec<(Loss, &'f Finding)> {
+    let findings = failure.counted();
+    let losses = findings.iter().filter_map(|finding| {
+        let of_backup = |how: &str| {
+            let path = match finding.step.index.and_then(&path_of_step) {
+                Some(path) => path,
+                None if clause.starts_with("SYSTEM-BACKUP-") => RecoveryPath::SystemBackup,
+                None => RecoveryPath::Backup,
+            };
+            (format!("{}: {how}", path.display_name()), Some(path))
+        };
+        let (cause, path) = match what_is_lost(finding, &findings, clause) {
+            Some(Missing::Table) => ("a table is gone".to_owned(), None),
+            Some(Missing::Backup) => of_backup("it is gone"),
+            Some(Missing::Entry) => of_backup("it is not listed"),
+            None if !has_wrong_items(finding, &findings) => return None,
+            Some(Missing::Item) | None => (cause_of_items(finding), finding.recovery_path()),
+        };
+        let loss = Loss {
+            cause,
+            case: id.to_owned(),
+            detail: format!("{}: {}", words::step(finding), words::difference(finding)),
+            path: path.map(|it| it.name().to_owned()),
+            ..Loss::default()
+        };
+        Some((loss, *finding))
+    });
+    losses.collect()
+}
+
+/// The cause of a finding that shows wrong items. Files of expectations hold it, so it depends on nothing but the blame and the kind.
+pub(crate) fn cause_of_items(finding: &Finding) -> String {
+    let is_missing =
+        finding.kind.mismatch() == Some(Mismatch::Missing) || finding.got == Got::Nothing;
+    let how = if is_missing { "missing" } else { "wrong" };
+    format!("{}: {how} items", finding.blamed.culprit())
+}
+
+/// Whether a finding shows wrong items that no wrong response to a write explains.
+fn has_wrong_items(finding: &Finding, all: &[&Finding]) -> bool {
+    let is_explained = match finding.blamed {
+        Blamed::MisansweredWrite => true,
+        Blamed::Path(_) => false,
+        _ => was_requested(finding, all),
+    };
+    finding.shows_wrong_items() && !is_explained && !finding.harm().is_some_and(Harm::is_outage)
+}
+
+/// Whether the service may only have done what it was asked to, as when it deletes a SYSTEM backup instead of refusing.
+fn was_requested(finding: &Finding, all: &[&Finding]) -> bool {
+    let mut earlier = all.iter().filter(|it| it.step.index < finding.step.index);
+    earlier.any(|it| it.is_wrong_acceptance())
+}
+
+/// The rule that some `findings` break by showing that something is gone. `clause` is the one that their expectations rest on.
 pub(crate) fn rule_of_loss(findings: &[&Finding], clause: &str) -> Option<&'static str> {
     findings.iter().find_map(|finding| {
-        let missing = what_is_missing(finding, findings)?;
-        let mut exceptions = CLAUSES_ABOUT_EXISTENCE.iter();
-        let may_not_exist = exceptions.any(|(id, it)| clause.starts_with(id) && *it == missing);
-        // The service has done what it was asked to, as when it deletes a SYSTEM backup instead of refusing.
-        let mut earlier = findings
-            .iter()
-            .filter(|it| it.step.index < finding.step.index);
-        let was_requested = earlier.any(|it| it.is_wrong_acceptance());
-        let is_one_of_several_outcomes = !finding.variants.is_empty();
-        if may_not_exist || was_requested || is_one_of_several_outcomes {
-            return None;
-        }
+        let missing = what_is_lost(finding, findings, clause)?;
         Some(match (missing, finding.recovery_path()) {
             (Missing::Item, Some(path)) => path.guarantee_clause(),
             (Missing::Item | Missing::Table, _) => LASTING_WRITES,
@@ -70,6 +131,23 @@ pub(crate) fn rule_of_loss(findings: &[&Finding], clause: &str) -> Option<&'stat
             _ => LASTING_BACKUPS,
         })
     })
+}
+
+/// What is missing, unless it need not be there.
+fn what_is_lost(finding: &Finding, all: &[&Finding], clause: &str) -> Option<Missing> {
+    let missing = what_is_missing(finding, all)?;
+    let mut exceptions = CLAUSES_ABOUT_EXISTENCE.iter();
+    let may_not_exist = exceptions.any(|(id, it)| clause.starts_with(id) && *it == missing);
+    let is_one_of_several_outcomes = !finding.variants.is_empty();
+    let was_never_written = finding.blamed == Blamed::MisansweredWrite;
+    if may_not_exist
+        || is_one_of_several_outcomes
+        || was_never_written
+        || was_requested(finding, all)
+    {
+        return None;
+    }
+    Some(missing)
 }
 
 fn what_is_missing(finding: &Finding, all: &[&Finding]) -> Option<Missing> {
@@ -85,7 +163,9 @@ fn what_is_missing(finding: &Finding, all: &[&Finding]) -> Option<Missing> {
     let error = finding.got.reply().and_then(|it| it.error.as_deref());
     let has_error = |code: ErrorCode| error == Some(code.name());
     if has_error(ErrorCode::ResourceNotFoundException) && expects_table(finding) {
-        return Some(Missing::Table);
+        // A service that takes no ARN for the name of a table finds no such table either.
+        let names_arn = finding.request.iter().any(|it| it.contains("\"arn:"));
+        return (!names_arn).then_some(Missing::Table);
     }
     let uses_backup = USES_OF_BACKUP.iter().any(|it| it.name() == operation);
     if has_error(ErrorCode::BackupNotFoundException) && uses_backup {

@@ -21,6 +21,8 @@ use crate::stored::recording::recorded_result;
 use crate::verdict::TargetReport;
 
 const NO_CASE: &str = "the case is not in the catalogue: give its --case-file or --corpus";
+/// A run records a case again after a loss only if it doubts its own clock.
+const RERUN: &str = "the recorded run has doubted its clock, and the loss did not recur";
 /// How much of a list of ids a note shows, in characters.
 const IDS_CHARS_MAX: usize = 300;
 
@@ -100,10 +102,14 @@ impl Recording {
             let Some(case) = cases.iter().find(|case| case.id == entry.case) else {
                 continue;
             };
-            let replayed = self.replay_entry(case, &entry).await?;
+            let mut replayed = self.replay_entry(case, &entry).await?;
             // A case that was rerun has several entries. The last one decides its result, but progress is reported only once.
-            if !all.contains_key(&entry.case) {
-                on_result(&replayed.result);
+            match all.get(&entry.case) {
+                Some(Replayed { result, .. }) => {
+                    result.cast_doubt_on_losses(RERUN);
+                    replayed.result = replayed.result.with_losses(&result.losses);
+                }
+                None => on_result(&replayed.result),
             }
             all.insert(entry.case, replayed);
         }

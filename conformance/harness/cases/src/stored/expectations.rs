@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::case::Case;
 use crate::expectations::ran::Age;
 use crate::expectations::{Expectations, OWN};
+use crate::program::GENERATED;
 
 /// Release 0.2.0, which had the first revision of the runner, ended cases earlier and so listed fewer differences.
 const COMPARABLE_REVISION_MIN: u32 = 2;
@@ -31,7 +32,7 @@ pub(crate) fn migrate(file: &mut Expectations, cases: &[Case]) -> BTreeMap<Strin
     ages
 }
 
-/// The user's own cases are always current, and so is what the user has written into a file.
+/// The user's own cases and the generated programs are always current, and so is what the user has written into a file.
 fn age_of(file: &Expectations, case: &Case) -> Age {
     let is_listed = file.expectations.contains_key(&case.id);
     let revision_min = match is_listed && uses_listed_backup(case) {
@@ -39,7 +40,7 @@ fn age_of(file: &Expectations, case: &Case) -> Age {
         false => COMPARABLE_REVISION_MIN,
     };
     match file.ran.get(&case.id) {
-        _ if case.id.starts_with(OWN) => Age::Current,
+        _ if case.id.starts_with(OWN) || case.id.starts_with(GENERATED) => Age::Current,
         Some(it) if it.revision >= revision_min && file.has_recorded(case) => Age::Current,
         Some(_) => Age::Outdated,
         None if file.hides_what_ran() && is_listed => Age::Outdated,

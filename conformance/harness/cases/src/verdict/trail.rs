@@ -137,6 +137,11 @@ impl SentRequests {
         self.by_operation.contains_key(operation)
     }
 
+    pub fn has_succeeded(&self, operation: &str) -> bool {
+        let steps = self.by_operation.get(operation);
+        steps.is_some_and(|it| it.values().any(|has_succeeded| *has_succeeded))
+    }
+
     /// Whether this run has sent an operation wherever the other has, and with no less success.
     pub fn cover(&self, other: &Self, operation: &str) -> bool {
         match [self, other].map(|it| it.by_operation.get(operation)) {
@@ -241,8 +246,7 @@ impl Trail {
     }
 
     pub fn has_created_table(&self) -> bool {
-        let steps = self.calls.by_operation.get("CreateTable");
-        steps.is_some_and(|it| it.values().any(|has_succeeded| *has_succeeded))
+        self.calls.has_succeeded("CreateTable")
     }
 
     /// Notes that a check was made, which says nothing about these keys.

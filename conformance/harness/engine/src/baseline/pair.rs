@@ -13,6 +13,9 @@ pub trait SampleRun: Clone {
 
     fn results(&self) -> &CheckResults<Self::Defect>;
 
+    /// `None` unless it is the run of a case or a recovery program.
+    fn of_case(&self) -> Option<&CheckedRun>;
+
     /// Whether it has ended without a verdict, and lacks results that `other` has.
     fn is_behind(&self, other: &Self) -> bool;
 
@@ -32,6 +35,10 @@ impl SampleRun for CheckedRun {
 
     fn results(&self) -> &CheckResults<RunDefect> {
         &self.results
+    }
+
+    fn of_case(&self) -> Option<&CheckedRun> {
+        Some(self)
     }
 
     fn is_behind(&self, other: &Self) -> bool {

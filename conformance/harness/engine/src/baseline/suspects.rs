@@ -8,6 +8,7 @@ use lookback_cases::baseline::CheckId;
 use lookback_cases::baseline::cause::DefectCause;
 use lookback_cases::finding::Tier;
 use lookback_gate::baseline::{Badness, BaselineStanding, Scope, Trial, Turn};
+use lookback_reporting::losses::Excuse;
 
 use super::incidents::Accused;
 use super::queue::{Accusation, Queue};
@@ -51,6 +52,8 @@ pub struct Suspects<'a, R: SampleRun> {
     pub(super) accepted_samples: BTreeSet<String>,
     /// Whether the change has crashed at a request that the baseline was never sent.
     pub(super) has_uncompared_crash: bool,
+    /// The causes of the losses that some pair has excused.
+    pub(super) excused_causes: BTreeMap<String, Excuse>,
 }
 
 impl<'a, R: SampleRun> Suspects<'a, R> {
@@ -65,6 +68,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
             forgotten_defects: BTreeSet::new(),
             accepted_samples: BTreeSet::new(),
             has_uncompared_crash: false,
+            excused_causes: BTreeMap::new(),
         }
     }
 
@@ -88,6 +92,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
 
     /// Keeps a pair that compares something for the first time, and raises its suspects.
     pub(super) fn add(&mut self, pair: RunPair<R>) {
+        self.note_losses(&pair);
         let is_first = self.pairs_of(&pair.sample).is_empty();
         let is_new =
             |check: &CheckId| pair.compares(check) && self.comparing(&pair.sample, check).is_none();

@@ -42,6 +42,10 @@ impl SampleRun for Restore {
         &self.0
     }
 
+    fn of_case(&self) -> Option<&lookback_cases::baseline::CheckedRun> {
+        None
+    }
+
     fn is_behind(&self, other: &Self) -> bool {
         self.was_unavailable() && !other.was_unavailable()
     }

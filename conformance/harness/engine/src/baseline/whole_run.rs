@@ -36,7 +36,8 @@ impl Tally {
 }
 
 impl<R: SampleRun> Suspects<'_, R> {
-    pub(super) fn count_in(&self, whole: &mut WholeRun, pair: &RunPair<R>) {
+    pub(super) fn count_in(&mut self, whole: &mut WholeRun, pair: &RunPair<R>) {
+        self.note_losses(pair);
         let (baseline, change) = (&pair.baseline, &pair.change);
         self.count(&mut whole.baseline, &pair.sample, baseline, change);
         self.count(&mut whole.change, &pair.sample, change, baseline);

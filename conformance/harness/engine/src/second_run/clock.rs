@@ -3,15 +3,15 @@
 //! A failure that a jump of the clock [may have caused](Doubts) counts only if it repeats in a careful run: its work gets real time,
 //! and its monotonic clocks jump too.
 //!
-//! Wrong items that go away when work gets real time may be a race of the service, so they are not judged. The tracer moves
-//! monotonic clocks only for Go, so for any other traced program a case that needs that is not judged.
+//! A loss that goes away in a careful run may be a race of the service, or a defect that strikes only at times, so it stays in doubt. The
+//! tracer moves monotonic clocks only for Go, so for any other traced program a case that needs that is not judged.
 
 use std::sync::Once;
 use std::time::Duration;
 
 use lookback_cases::finding::Place;
 use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, TargetLost, UNREPEATED, Verdict};
+use lookback_cases::run::{CaseResult, Options, TargetLost, Verdict};
 use lookback_cases::verdict::trail::ClockDoubt;
 use lookback_cases::words;
 use lookback_launch::started::{Care, Doubts, Instance, Monotonic};
@@ -34,17 +34,24 @@ impl Engine {
         recorded: Recorded,
     ) -> Result<CaseResult, TargetLost> {
         lease.wait_until(program.circumstances.time_of_day_s).await;
-        let is_doubted = |it: &&Instance| it.has_moved_clock() && self.policy.doubts_clock;
-        let Some(instance) = lease.instance().filter(is_doubted) else {
+        let Some(instance) = lease.instance().filter(|it| it.has_moved_clock()) else {
             return self
                 .run_once(lease, program, number, options, recorded)
                 .await;
         };
-        instance.begin_with(Care::default());
+        // A correct service may time a token by its monotonic clock. If that stood still, the service would seem to lose a write.
+        instance.begin_with(Care {
+            moves_monotonic: program.repeats_expired_token()
+                && instance.monotonic() == Monotonic::Movable,
+            ..Care::default()
+        });
         let mut result = self
             .run_once(lease, program, number, options, recorded)
             .await?;
         let doubts = instance.begin_with(Care::default());
+        if !self.policy.doubts_clock {
+            return Ok(result);
+        }
         // The runner has proved a throttle on both clocks, and the limit may still be used up.
         let mut findings = result.failure.iter().flat_map(|it| &it.0);
         let has_failed = findings.any(|it| it.place != Place::Rate) && !lease.health().is_broken();
@@ -98,6 +105,7 @@ impl Engine {
             )
         });
         lease.spend();
+        result.cast_doubt_on_losses(&why);
         result.not_judged(why)
     }
 }
@@ -136,36 +144,30 @@ fn with_unmoved_timers(mut result: CaseResult) -> CaseResult {
     let why = "the service may time a token or a limit by its monotonic clock, which a tracer does not move";
     let reason = format!("{why}: {}", summary(&result));
     result.trail.clock_doubt = Some(ClockDoubt::Open);
+    result.cast_doubt_on_losses(why);
     result.not_judged(reason)
 }
 
-fn after_careful_run(mut first: CaseResult, mut second: CaseResult, care: Care) -> CaseResult {
+fn after_careful_run(first: CaseResult, mut second: CaseResult, care: Care) -> CaseResult {
     second.leftovers.extend(first.leftovers.iter().cloned());
     second.took_s += first.took_s;
     let change = match care.moves_monotonic {
         true => "when its monotonic clock was moved too",
         false => "when the clock did not jump over its work",
     };
-    let why = format!(
-        "passed {change}; before that it failed at {}",
-        summary(&first)
-    );
-    // An interval that runs out changes items for a reason.
-    let may_be_race = first.has_wrong_items() && !care.moves_monotonic;
-    second.trail.clock_doubt = Some(match may_be_race {
-        true => ClockDoubt::Open,
-        false => ClockDoubt::IsCause,
-    });
-    match second.verdict {
-        Verdict::Fail if may_be_race && !second.has_wrong_items() => {
-            first.add_note(UNREPEATED);
-            first
-        }
-        Verdict::Pass if may_be_race => second.not_judged(why),
-        Verdict::Pass => {
-            second.add_note(&why);
-            second
-        }
-        _ => second,
+    let mut clock_doubt = ClockDoubt::IsCause;
+    for loss in first.losses.iter().filter(|it| !second.shows(&it.finding)) {
+        clock_doubt = ClockDoubt::Open;
+        loss.entry.cast_doubt(&format!(
+            "data was lost once, and not {change}: either the service loses it at times, or a jump of the clock has outrun the service"
+        ));
     }
+    second.trail.clock_doubt = Some(clock_doubt);
+    if second.verdict == Verdict::Pass {
+        second.add_note(&format!(
+            "passed {change}; before that it failed at {}",
+            summary(&first)
+        ));
+    }
+    second.with_losses(&first.losses)
 }

@@ -37,12 +37,14 @@ impl Entry {
 impl Comparison {
     fn rows(&self) -> Html {
         html! {
-            @if !self.changed_rows.is_empty() {
-                table.rows {
-                    thead { tr { @for name in ["what comes back", "baseline", "change"] { th scope="col" { (name) } } } }
-                    tbody {
-                        @for row in &self.changed_rows {
-                            tr { th scope="row" { (row.path) } td { (row.baseline) } td { (row.change) } }
+            @for (heading, rows) in [("promise", &self.promises), ("what comes back", &self.changed_rows)] {
+                @if !rows.is_empty() {
+                    table.rows {
+                        thead { tr { @for name in [heading, "baseline", "change"] { th scope="col" { (name) } } } }
+                        tbody {
+                            @for row in rows {
+                                tr { th scope="row" { (row.path) } td { (row.baseline) } td { (row.change) } }
+                            }
                         }
                     }
                 }

@@ -7,6 +7,8 @@ use super::{BaselineStanding, Comparison, Entry};
 
 /// How many entries are printed of a standing that passes.
 const ENTRIES_MAX: usize = 10;
+/// A narrower terminal would leave the answer to a promise only a few words on each line.
+const PROMISES_COLUMNS_MIN: usize = 100;
 
 impl Entry {
     /// The title, and where to see it.
@@ -76,6 +78,19 @@ impl Comparison {
     /// The balance, the rows that have changed, the stories of the failing entries, and a line for each other entry.
     pub fn text(&self, columns: Option<usize>) -> String {
         let mut text = format!("{}\n\n", self.conclusion());
+        if let Some(width) = self.promises.iter().map(|it| it.path.len()).max() {
+            let mut rows = Lines::new(2, width + 1, columns.map(|it| it.max(PROMISES_COLUMNS_MIN)));
+            for row in &self.promises {
+                match row.baseline == row.change {
+                    true => rows.line(&row.path, &row.change),
+                    false => rows.line(
+                        &row.path,
+                        &format!("was: {}\nnow: {}", row.baseline, row.change),
+                    ),
+                }
+            }
+            text += &format!("promises\n{}\n", rows.text());
+        }
         if !self.changed_rows.is_empty() {
             let mut rows = Lines::new(2, 19, columns);
             for row in &self.changed_rows {

@@ -170,7 +170,8 @@ impl Machine {
             return;
         }
         let item = *items.get(turn % items.len()).known("an item");
-        if turn.is_multiple_of(QUERY_INTERVAL) && contents.is_certain() {
+        // A service without Query would seem to lack the feature of a probe.
+        if turn.is_multiple_of(QUERY_INTERVAL) && contents.is_certain() && !self.is_probe() {
             let partition = partition_of(item, &items, definition);
             if partition.len() <= QUERIED_MAX {
                 self.query_partition(table, definition, item, partition);

@@ -50,6 +50,7 @@ async fn accused_with(choices: Choices, behaviour: Behaviour) -> Vec<String> {
         matchers: Arc::default(),
         prefix: "lb-test".to_owned(),
         tears_down: false,
+        has_unmoved_timers: false,
     };
     let plan = ItemSettings {
         seed: 7,

@@ -9,11 +9,10 @@ use lookback_client::{RawAnswer, Request, Unreachable};
 use super::*;
 use crate::hooks::modified_target::{EditResponse, Hooks, ModifiedTarget};
 
-fn with_unmoved_timers() -> CampaignControl {
-    CampaignControl {
-        confirms: true,
+fn with_unmoved_timers(target: TargetFactory) -> ServicePair {
+    ServicePair {
         has_unmoved_timers: true,
-        ..CampaignControl::default()
+        ..pair(target, &KnownCauses::default())
     }
 }
 
@@ -39,33 +38,34 @@ impl Hooks for UnmovedTimers {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_difference_that_may_come_from_an_unmoved_timer_is_counted_and_fails_nothing() {
+async fn a_request_that_needs_an_unmoved_timer_is_left_out_and_fails_nothing() {
     let target: TargetFactory = Arc::new(|| {
         Arc::new(ModifiedTarget::with_hooks(
             model()(),
             Arc::new(UnmovedTimers::default()),
         ))
     });
-    let control = with_unmoved_timers();
-    let pair = pair(target, &KnownCauses::default());
+    let (control, pair) = (CampaignControl::default(), with_unmoved_timers(target));
     let campaign = explore(&pair, &plan(6_000, true), &control).await;
     assert!(campaign.causes.is_empty(), "{:?}", campaign.causes.keys());
     let incidents = control.incidents.incidents();
-    assert!(incidents.text(None).starts_with("not judged: a difference"));
+    assert!(
+        incidents
+            .text(None)
+            .contains("not judged: a request whose token or limit was to expire")
+    );
     assert!(!incidents.fail_run());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unmoved_timer_hides_no_other_defect() {
-    let control = with_unmoved_timers();
-    let pair = pair(forward_only_model(), &KnownCauses::default());
     let count = |campaign: CampaignResult| -> usize {
         campaign.causes.values().map(|it| it.examples.len()).sum()
     };
     let plan = plan(6_000, true);
     assert_eq!(
-        count(explore(&pair, &plan, &control).await),
-        count(run_campaign(&pair, &plan).await)
+        count(run_campaign(&with_unmoved_timers(forward_only_model()), &plan).await),
+        count(run_campaign(&pair(forward_only_model(), &KnownCauses::default()), &plan).await)
     );
 }
 

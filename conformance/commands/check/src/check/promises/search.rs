@@ -258,8 +258,6 @@ impl Search {
         match self.has_real_clock() {
             _ if self.is_on_aws => None,
             true => Some(Generated::QuickProbe(feature)),
-            // The cases of its promise have run before.
-            false if has_row(feature) => None,
             false => Some(Generated::Probe(feature)),
         }
     }

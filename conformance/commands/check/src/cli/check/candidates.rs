@@ -8,6 +8,7 @@ use lookback_cases::run::{CaseResult, Options, judge_program};
 use lookback_client::Target;
 use lookback_command::{CommandError, listen};
 use lookback_engine::pool::Pool;
+use lookback_reporting::losses::LossRecord;
 use lookback_service::owned::{Completion, supervise};
 use lookback_service::setup::TargetSetup;
 
@@ -42,7 +43,9 @@ impl CheckCommand<'_> {
         setup: &TargetSetup,
         work: impl AsyncFnOnce(&CandidateRunner<'_>) -> T,
     ) -> Result<(Option<T>, Completion), CommandError> {
-        let options = &self.args.separate_options(self.corpus, setup)?;
+        // A candidate only repeats a failure that the run has already counted.
+        let losses = LossRecord::default();
+        let options = &self.args.separate_options(self.corpus, setup, &losses)?;
         let owned = setup
             .own(&self.args.aws, &self.args.at, &options.prefix)
             .map(|it| it.announced());

@@ -20,7 +20,7 @@ impl CheckCommand<'_> {
         mut results: Results,
         soak: impl Future<Output = Result<u8, CommandError>>,
     ) -> Result<u8, CommandError> {
-        let update_message = match results.completion.is_complete() {
+        let mut update_message = match results.completion.is_complete() {
             true => self.update_expectations(&results.runs, &results.options),
             false => Ok(String::new()),
         };
@@ -29,6 +29,13 @@ impl CheckCommand<'_> {
         if self.selection.is_of_promises {
             Box::pin(self.complete_promises(setup, &mut results, &mut report)).await?;
         }
+        if results.completion.is_complete() {
+            update_message = self
+                .expectation_file
+                .record_rows(&report)
+                .and(update_message);
+        }
+        self.expectation_file.compare_rows(&mut report, self.corpus);
         setup.stop().await;
         let soak_status = self.soak_if_needed(soak, &mut report).await;
         // A full run also checks that the recorded histories in the corpus still get their known verdicts.
@@ -176,6 +183,8 @@ impl CheckCommand<'_> {
         if !self.args.answers_promises(self.selection) {
             self.print_hints(report, results);
         }
+        self.expectation_file
+            .warn_of_gaps(&self.corpus.ids(), &results.runs);
         print(&results.advice);
     }
 
@@ -193,8 +202,6 @@ impl CheckCommand<'_> {
                 print(&format!("hint: {suggestion}\n"));
             }
         }
-        self.expectation_file
-            .warn_of_gaps(&self.corpus.ids(), &results.runs);
     }
 
     /// Says what was not judged, and what was left out.

@@ -7,7 +7,7 @@ use lookback_gate::evidence::{Coverage, Evidence, RESTARTS};
 use crate::check::Selection;
 use crate::cli::args::CheckArgs;
 use crate::report::Report;
-use crate::report::paths::coverage::add_paths;
+use crate::report::paths::coverage::{add_compared_items, add_paths};
 
 impl CheckArgs {
     /// The option other than `--profile` that has chosen the cases, and so has left out the paths that none of them takes.
@@ -41,6 +41,10 @@ impl CheckArgs {
         };
         if !self.gate_on_level && !self.answers_promises(selection) {
             add_paths(&mut evidence, corpus, report, narrowed_by);
+        }
+        // With a name or a filter, the user has chosen cases that need not recover anything.
+        if let Some(path) = self.path.filter(|_| !selection.is_by_name()) {
+            add_compared_items(&mut evidence, corpus, report, path);
         }
         if self.persistent {
             let is_judged = |it: &&CaseResult| matches!(it.verdict, Verdict::Pass | Verdict::Fail);

@@ -17,6 +17,7 @@ use lookback_command::{CommandError, counted};
 use lookback_reference::{Settings, Throttling};
 use lookback_reference_server::ChoiceMode;
 use lookback_reporting::incidents::IncidentLog;
+use lookback_reporting::losses::LossRecord;
 use lookback_service::setup::{Named, TargetSetup, model_settings};
 
 use crate::check::{ExpectationFile, Selection};
@@ -40,10 +41,9 @@ impl CheckArgs {
         self.expectations.is_some() || self.target.is_some()
     }
 
-    /// Whether the promises decide the exit status. A gate and a level are about every case.
+    /// Whether the rows of the promises decide the exit status. A baseline is compared in every check, and a level has its own cases.
     pub(super) fn answers_promises(&self, selection: &Selection) -> bool {
-        let is_gate = self.has_expectations() || self.against.name().is_some();
-        selection.is_of_promises && !is_gate && self.level.is_none()
+        selection.is_of_promises && self.against.name().is_none() && self.level.is_none()
     }
 
     /// The path whose rules the report lists in place of cases.
@@ -214,16 +214,18 @@ impl CheckArgs {
         &self,
         corpus: &Corpus,
         setup: &TargetSetup,
+        losses: &LossRecord,
     ) -> Result<Options, CommandError> {
         let lacks = UnsupportedCapabilities::declare_among(&self.lacks, &corpus.ids());
         let mut shared = Shared::with_unsupported(lacks.map_err(CommandError)?);
         shared.service_ends_with_run = setup.started.is_some();
         shared.incidents = setup.incidents.clone();
+        shared.losses = losses.clone();
         Ok(Options {
             shared: Arc::new(shared),
             policy: lookback_cases::run::Policy {
                 makes_every_check: self.against.name().is_some(),
-                skips_real_timers: self.is_smoke(),
+                skips_real_timers: self.is_smoke() || self.profile == Profile::Promises,
                 ..Default::default()
             },
             ..self.run_options(None)

@@ -11,6 +11,7 @@ use lookback_gate::actions::{append_job_summary, is_in_github_actions};
 use lookback_gate::baseline::{Comparison, Files};
 use lookback_gate::evidence::Evidence;
 use lookback_gate::files::{write_junit, write_report};
+use lookback_reporting::losses::LossRecord;
 use lookback_service::aws::Location;
 
 use super::case_files::OwnCaseFile;
@@ -84,10 +85,12 @@ impl<'a> RequestedReports<'a> {
         &self,
         corpus: &Corpus,
         runs: &[CaseResult],
+        record: &LossRecord,
         criteria: &Criteria,
         info: RunInfo,
     ) -> Report {
         let mut report = Report::of_results(corpus, runs, criteria, info.clone());
+        report.add_recorded_losses(record, runs);
         if let Some(level) = self.args.level
             && level.soak
             && !self.args.gate_on_level
@@ -96,6 +99,7 @@ impl<'a> RequestedReports<'a> {
             let own_runs = Vec::from_iter(runs.iter().filter(|run| level.has(&run.id)).cloned());
             report = Report {
                 levels: report.levels,
+                losses: report.losses,
                 ..Report::of_results(corpus, &own_runs, criteria, info.clone())
             };
         }

@@ -11,6 +11,7 @@ use lookback_cases::finding::Tier;
 use lookback_cases::recording::{Recording, Replay};
 use lookback_cases::run::Options;
 use lookback_command::{CommandError, columns, counted, print};
+use lookback_reporting::losses::LossRecord;
 
 use super::output::RequestedReports;
 use crate::check::{Promise, Selection};
@@ -69,7 +70,13 @@ pub async fn run(
     let took_s = started.elapsed().as_secs_f64();
     let info = args.run_info(selection, &expectation_file, replay.target, took_s);
     let criteria = args.criteria(corpus, &expectation_file, None);
-    let report = output.report(corpus, &replay.results, &criteria, info);
+    // Each result has the losses of its replay.
+    let no_record = LossRecord::default();
+    let mut report = output.report(corpus, &replay.results, &no_record, &criteria, info);
+    if replay.unrecorded == 0 {
+        update_error = update_error.or(expectation_file.record_rows(&report).err());
+    }
+    expectation_file.compare_rows(&mut report, corpus);
     let mut evidence = args.evidence(selection, corpus, &report, &replay.results);
     if let count @ 1.. = replay.unrecorded {
         evidence.add_inconclusive([format!("the recording cannot decide {count} of the cases")]);

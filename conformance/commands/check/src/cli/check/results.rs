@@ -70,6 +70,7 @@ impl CheckCommand<'_> {
         let mut shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
         shared.service_ends_with_run = setup.started.is_some();
         shared.incidents = self.incidents.clone();
+        shared.losses = self.losses.clone();
         let draws_programs = generated::are_drawn(self.selection, self.corpus);
         if draws_programs {
             // They run in several batches, each of which would otherwise begin to count anew.
@@ -83,9 +84,11 @@ impl CheckCommand<'_> {
 
         let reruns = self.rerun_policy(setup);
         let (paths, promises) = (TableOfPaths(self.corpus), TableOfPromises(self.corpus));
-        // On a real clock, a case that waited for another would add its own waits to the run.
+        // On a real clock, a case that waited for another would add its own waits to the run. Expectations and recordings
+        // are about every case.
         let asks_promises = args.answers_promises(self.selection)
             && setup.description.movable_clock
+            && !args.has_expectations()
             && args.record.is_none();
         let question: Option<&dyn PathQuestion> = if asks_promises {
             Some(&promises)

@@ -1,18 +1,17 @@
-//! Words what two builds of a service could not be compared in: cases that the change has not finished, paths that the baseline has
-//! not tried, and steps that neither has reached.
+//! Words what two builds of a service could not be compared in: cases that the change has not finished, and steps that neither has
+//! reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_cases::baseline::CheckedRun;
 use lookback_cases::case::Case;
-use lookback_cases::finding::{RecoveryPath, mask_volatile};
+use lookback_cases::finding::mask_volatile;
 use lookback_cases::program::Action;
 use lookback_command::counted;
 use lookback_engine::baseline::{RunPair, Suspect};
 use lookback_gate::baseline::{BaselineStanding, Entry};
 
 use super::Sources;
-use crate::report::paths::coverage::has_only_right_data;
 use crate::report::{CaseReport, Report};
 
 /// How many reasons the entry about unreached steps gives.
@@ -37,8 +36,6 @@ impl Sources<'_> {
         });
         let cases = Vec::from_iter(cases);
         let mut entries = self.unfinished(&cases, command);
-        entries.extend(self.untried_paths());
-
         entries.extend(unreached(&cases));
         if !furthest.cases.iter().any(CaseReport::is_judged) {
             let entry = Entry::new(BaselineStanding::Undecided, "no case has passed or failed");
@@ -67,45 +64,6 @@ impl Sources<'_> {
                 entry = entry.with("accept", format!("--accept {}", ids.join(",")));
             }
             self.listed(entry, ids)
-        });
-        entries.collect()
-    }
-
-    /// The paths on which the change has wrong items, where the baseline has no result to compare. The baseline may well get
-    /// them right: it was never asked for that path, or all that has come back on it is right.
-    fn untried_paths(&self) -> Vec<Entry> {
-        let pairs = self.suspects.samples().flatten();
-        let baseline = Vec::from_iter(pairs.map(|it| &it.baseline.run.trail.calls));
-        let is_tried = |path: RecoveryPath| {
-            let mut operations = path.subject().operations.iter();
-            operations.any(|it| baseline.iter().any(|calls| calls.has_sent(it)))
-        };
-        let may_be_right =
-            |path| !is_tried(path) || has_only_right_data(self.corpus, self.of_baseline, path);
-        let mut untried = BTreeMap::<_, BTreeSet<_>>::new();
-        for sighting in self.suspects.sightings() {
-            let id = sighting.sample;
-            if sighting.standing == BaselineStanding::NewlyVisible
-                && !self.suspects.rules.accepted.contains(id)
-            {
-                let findings = sighting.difference.defects.iter().map(|it| &it.finding);
-                let wrong = findings.filter(|it| it.shows_wrong_items());
-                let paths = wrong.filter_map(|it| it.recovery_path());
-                for path in paths.filter(|it| may_be_right(*it)) {
-                    untried.entry(path).or_default().insert(id.to_owned());
-                }
-            }
-        }
-        let entries = untried.into_iter().map(|(path, ids)| {
-            let (name, ids) = (path.display_name(), Vec::from_iter(ids));
-            let title = match is_tried(path) {
-                true => "the change has wrong items, and the baseline, which got other requests, has none",
-                false => "the change has wrong items, and no case got that far on the baseline",
-            };
-            let next = format!("compare more cases, with --case {}/", path.group());
-            let entry = Entry::new(BaselineStanding::Undecided, format!("{name}: {title}"));
-            let accept = format!("--accept {}", ids.join(","));
-            self.listed(entry.with("next", next).with("accept", accept), ids)
         });
         entries.collect()
     }

@@ -45,6 +45,7 @@ pub fn header(
             }
             @if report.promises.is_empty() { (what_comes_back(report, paths)) } @else { (crate::report::promises::section(report)) }
             (failures(report, paths, gate))
+            (untold_losses(outcome))
             dl.figures {
                 div {
                     dt { "Result" }
@@ -88,6 +89,16 @@ fn failures(report: &Report, paths: &PathsRow, gate: PageGate<'_>) -> Html {
     failing.retain(|it| it.needs_attention() && !matches!(gate, PageGate::Baseline(_)));
     let stories = stories::of(&failing, &paths.blocked_ids(report));
     lookback_reporting::story::section(&[stories.failures, stories.without_finding].concat())
+}
+
+/// The losses that no failure of the page shows.
+fn untold_losses(outcome: &Outcome) -> Html {
+    html! {
+        @for group in outcome.losses().untold() {
+            h2.bad { (group.summary()) }
+            pre tabindex="0" { code { (group.details(None)) } }
+        }
+    }
 }
 
 /// The verdict of a run against expectations. The stories of what got worse follow.

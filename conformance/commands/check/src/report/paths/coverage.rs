@@ -29,23 +29,35 @@ pub fn add_paths(evidence: &mut Evidence, corpus: &Corpus, report: &Report, narr
     }
 }
 
-/// Whether some case has got the right items back on this path, and none wrong ones.
-pub fn has_only_right_data(corpus: &Corpus, report: &Report, path: RecoveryPath) -> bool {
+/// Adds what `--path` asks for: recovered items that were compared. Neither a missing feature nor a known defect excuses their absence.
+pub fn add_compared_items(
+    evidence: &mut Evidence,
+    corpus: &Corpus,
+    report: &Report,
+    path: RecoveryPath,
+) {
     let runs = BTreeMap::from_iter(report.cases.iter().map(|it| (&it.id, it)));
-    let mut has_right_data = false;
-    for case in &corpus.cases {
-        let (Some(run), Some(column)) = (runs.get(&case.id), column_of(case)) else {
-            continue;
-        };
-        if column == Some(path) || shares(case, Some(path)) {
-            match shows(corpus, case, run, path) {
-                Shows::WrongData => return false,
-                Shows::RightData => has_right_data = true,
-                _ => {}
-            }
-        }
+    let was_compared = corpus.cases.iter().any(|case| {
+        let is_own = column_of(case).is_some_and(|it| it == Some(path) || shares(case, Some(path)));
+        let run = runs.get(&case.id).filter(|_| is_own);
+        run.is_some_and(|it| {
+            matches!(
+                shows(corpus, case, it, path),
+                Shows::RightData | Shows::WrongData
+            )
+        })
+    });
+    let is_said = evidence
+        .missing()
+        .any(|[subject, ..]| subject == path.subject().name);
+    if !was_compared && !is_said {
+        let remedy = format!(
+            "`lookback cases --path {}` lists what the path needs",
+            path.name()
+        );
+        let coverage = Coverage::missing("no recovered items were compared", remedy);
+        evidence.add(path.subject().name, coverage);
     }
-    has_right_data
 }
 
 fn shows(corpus: &Corpus, case: &Case, run: &CaseReport, path: RecoveryPath) -> Shows {

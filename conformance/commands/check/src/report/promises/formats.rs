@@ -28,6 +28,18 @@ impl PromiseRow {
         }
     }
 
+    /// Its cell, with what the expectations say of it.
+    fn beside_expectations(&self) -> String {
+        let cell = self.in_words();
+        match self.expected_answer {
+            _ if self.is_expected => format!("{cell} (expected)"),
+            Some(before) if before != self.answer => {
+                format!("{cell} (the expectations say: {})", before.word())
+            }
+            _ => cell,
+        }
+    }
+
     /// Its cell in a table. A reason may have the name of an error, which the service has chosen.
     fn in_markdown(&self) -> String {
         let mut cell = String::new();
@@ -69,7 +81,7 @@ pub fn text(
     let width = rows.iter().map(|it| it.text.len()).max().unwrap_or(0);
     let mut table = Lines::new(2, width + 1, columns.map(|it| it.max(COLUMNS_MIN)));
     for row in rows {
-        table.line(row.text, &row.in_words());
+        table.line(row.text, &row.beside_expectations());
     }
     let mut foot = Lines::new(0, 9, columns);
     let left_out = distinct(rows.iter().flat_map(|it| &it.left_out));
@@ -79,7 +91,9 @@ pub fn text(
     }
     if let Some(outcome) = outcome {
         let mut label = "details";
-        for command in rows.iter().filter_map(|it| it.repeat(report)) {
+        let mut commands = Vec::from_iter(rows.iter().filter_map(|it| it.repeat(report)));
+        commands.dedup();
+        for command in commands {
             foot.command(std::mem::take(&mut label), command);
         }
         let sample = format!("{}, {:.1} s", extent(report), report.took_s);
@@ -93,7 +107,8 @@ pub fn text(
         false => "in real time",
     };
     let head = sanitised(&format!("{}, {clock}", name(report)));
-    let stories = rows.iter().filter_map(|it| it.story.as_ref());
+    let unexpected = rows.iter().filter(|it| !it.is_expected);
+    let stories = unexpected.filter_map(|it| it.story.as_ref());
     let stories = String::from_iter(stories.map(|it| it.text(columns) + "\n"));
     format!("{head}\n\n{}\n{stories}{}", table.text(), foot.text())
 }
@@ -106,7 +121,7 @@ fn distinct<'t>(texts: impl Iterator<Item = &'t String>) -> Vec<&'t str> {
 }
 
 /// How many cases and generated programs have run.
-fn extent(report: &Report) -> String {
+pub fn extent(report: &Report) -> String {
     let is_generated = |it: &&CaseReport| it.id.starts_with(GENERATED);
     let generated_count = report.cases.iter().filter(is_generated).count();
     let cases = counted(report.cases.len() - generated_count, "case");
@@ -131,8 +146,8 @@ pub fn section(report: &Report) -> Html {
                     th scope="row" { (row.text) }
                     td class=(style(row)) {
                         @match &row.case {
-                            Some(id) => a href={ "#" (id) } { (row.in_words()) },
-                            None => (row.in_words()),
+                            Some(id) => a href={ "#" (id) } { (row.beside_expectations()) },
+                            None => (row.beside_expectations()),
                         }
                         @if !row.left_out.is_empty() { "; left out: " (row.left_out.join("; ")) }
                         @for seen in &row.seen { "; " (seen) }
@@ -151,7 +166,7 @@ pub fn junit_tests(report: &Report, decide: bool) -> impl Iterator<Item = Test> 
         name: row.text.to_owned(),
         status: match row.answer {
             Answer::Kept => Status::Passed,
-            Answer::Broken if decide => Status::Unexpected,
+            _ if decide && row.fails() => Status::Unexpected,
             _ if decide && row.is_inconclusive() => Status::NotJudged,
             _ => Status::Expected,
         },

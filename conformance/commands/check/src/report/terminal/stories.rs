@@ -189,7 +189,7 @@ fn of_failure(case: &CaseReport, finding: &Finding) -> Story {
     if let Some(worst) = causes::most_important(&findings) {
         story.severity = story::severity(worst);
     }
-    if !case.changes.is_empty() {
+    if !case.changes.is_empty() && case.expected.is_some() {
         let mut change = "it was known to fail otherwise".to_owned();
         if let Some(counts) = case.counts_of(finding) {
             change += &format!("; differences here: {counts}");

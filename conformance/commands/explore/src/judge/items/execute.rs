@@ -33,6 +33,8 @@ const FIRST_READ_BACK: usize = 1;
 
 /// What the log of incidents says about a step that `intervals` leaves out.
 const EXPIRED_ON_ONE_SIDE: &str = "a request whose token or limit had expired on only one of the two services, because their work takes different times";
+/// What it says about a step that depends on a timer which may stand still.
+const NEEDS_TIMER: &str = "a request whose token or limit was to expire, which the service may time by a clock that Lookback does not move";
 /// What it says about a call whose throttle no retry can outlast.
 const LIMITED_PER_MINUTE: &str =
     "a throttled call of DescribeLimits, which allows one call a minute";
@@ -187,9 +189,17 @@ impl Comparison<'_> {
             if let Some(interval) = RequestInterval::of(step)
                 && let Some(now) = self.clocks_at(step).await
             {
-                if starts.has_expired_on_one_side(interval, now) {
-                    let incident = Incident::new(IncidentKind::NotJudged, EXPIRED_ON_ONE_SIDE);
-                    self.result.left_out.push(incident);
+                let needs_timer =
+                    self.services.has_unmoved_timers && starts.has_expired_on_target(interval, now);
+                if needs_timer || starts.has_expired_on_one_side(interval, now) {
+                    let why = if needs_timer {
+                        NEEDS_TIMER
+                    } else {
+                        EXPIRED_ON_ONE_SIDE
+                    };
+                    self.result
+                        .left_out
+                        .push(Incident::new(IncidentKind::NotJudged, why));
                     continue;
                 }
                 starts.add(interval, now);

@@ -9,7 +9,7 @@ use lookback_traffic::program::{Body, ProgramStep};
 use crate::run::side::operation_of;
 
 /// The life of a transaction's client token (ITEM-019).
-pub(crate) const TOKEN_S: u32 = 600;
+const TOKEN_S: u32 = 600;
 /// The pause that two changes of a time to live need (TTL-004).
 const TIME_TO_LIVE_S: u32 = 3_600;
 
@@ -57,6 +57,12 @@ pub(super) struct Starts<'a>(Vec<(RequestInterval<'a>, Clocks)>);
 impl<'a> Starts<'a> {
     pub fn add(&mut self, interval: RequestInterval<'a>, now: Clocks) {
         self.0.push((interval, now));
+    }
+
+    /// Whether the interval of an earlier request has expired by the target's wall clock.
+    pub fn has_expired_on_target(&self, interval: RequestInterval<'a>, now: Clocks) -> bool {
+        let mut starts = self.0.iter().filter(|(started, _)| *started == interval);
+        starts.any(|(_, start)| now.target_s - start.target_s >= interval.length_s())
     }
 
     /// Whether the interval of an earlier request has expired on only one of the services.

@@ -33,6 +33,8 @@ pub(super) struct Lockstep<'a> {
     pub equivalent: &'a EquivalentMessages,
     pub reference: &'a Side,
     pub target: &'a Side,
+    /// See [`ServicePair::has_unmoved_timers`](super::ServicePair::has_unmoved_timers).
+    pub has_unmoved_timers: bool,
 }
 
 impl<'a> Lockstep<'a> {

@@ -361,6 +361,9 @@ pub struct RecoverySummary {
     pub(crate) passed_steps: BTreeMap<String, String>,
     /// The findings: those that need an injected fault first, and then by severity.
     pub findings: Vec<FailureGroup>,
+    /// The causes in the record of losses for which findings stand.
+    #[serde(skip)]
+    pub(crate) told_losses: BTreeSet<String>,
     /// The reason for each program or saved case that ended inconclusively, and for each program that also fails on the
     /// reference model.
     pub not_compared: Vec<String>,

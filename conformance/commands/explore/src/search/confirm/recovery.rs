@@ -71,7 +71,7 @@ impl Explorer {
             .map(|it| self.examine_finding(execution, it));
         let explained = futures::future::try_join_all(examinations).await?;
 
-        for (FailureGroup { cause, .. }, explained) in findings.into_iter().zip(explained) {
+        for (FailureGroup { cause, step, .. }, explained) in findings.into_iter().zip(explained) {
             let Explained { explanation, why } = explained;
             let seed = self.settings.seed;
             let reason = match explanation {
@@ -80,6 +80,12 @@ impl Explorer {
                 ),
                 _ => format!("{cause}: {why}"),
             };
+            if explanation.ruling() != Ruling::Stands {
+                let losses = execution.run.losses.iter();
+                for loss in losses.filter(|it| it.finding.step.index == step) {
+                    loss.entry.cast_doubt("a second run has cast doubt on it");
+                }
+            }
             match explanation.ruling() {
                 Ruling::Stands => self.note_explanation(&cause, &explanation),
                 Ruling::NotJudged => {

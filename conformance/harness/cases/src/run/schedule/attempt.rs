@@ -9,9 +9,11 @@
 //! - Bulk data was wrong, and no control says whose fault that is. The next attempt reads the controls in time.
 //! - The wrong items of a fixed scenario have nothing in common. The next attempt shows whether they are the same again.
 //!
-//! Wrong items that were returned before such an event are reliable: a later pass must not hide them.
+//! A loss that was seen before such an event is reliable. Each attempt appends its losses to the
+//! [record](lookback_reporting::losses), and the next attempt reports them too.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use lookback_client::Target;
 use lookback_client::retry::{ATTEMPTS_MAX, STRIKES_MAX};
@@ -20,11 +22,13 @@ use super::case::run_attempt;
 use super::slots::Slot;
 use crate::finding::{Finding, Findings, Insight, Kind};
 use crate::journal::mismatches::failure_up_to_step;
+use crate::knowledge::losses_in;
 use crate::program::Program;
 use crate::recording::JournalWriter;
 use crate::run::observe::env::Env;
 use crate::run::observe::transient::{DurationCheck, TransientStatus};
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
+use crate::verdict::{SeenLoss, UNREPEATED};
 
 /// Each further attempt adds this to the number in the case's resource names. It exceeds the number of cases in any run, so names
 /// stay unique.
@@ -58,9 +62,9 @@ pub struct AttemptPlan {
     pub separates_exports: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reads_bulk_controls: bool,
-    /// The wrong items of the attempt that has asked for controls, or for a repetition.
+    /// The findings that show the losses of the attempt before.
     #[serde(skip)]
-    wrong_items: Vec<Finding>,
+    earlier_losses: Vec<Finding>,
     /// The positions of the steps that are [left out](super::omission).
     #[serde(skip)]
     pub omitted: Vec<String>,
@@ -122,6 +126,7 @@ pub async fn run(
         program, journal, ..
     } = env;
     let mut leftovers = Vec::new();
+    let mut losses = Vec::new();
     let mut attempts = 0;
     let mut took_s = 0.0;
     loop {
@@ -133,20 +138,39 @@ pub async fn run(
         attempts += 1;
         leftovers.append(&mut run.leftovers);
         took_s += run.took_s;
+        let losses_of_attempt = record_losses(env, &run);
+        losses.extend_from_slice(&losses_of_attempt);
         // A case that was resumed from the `--resume` state file (`keeper`) has taken days, so it is not retried here: the next
         // run starts it again.
         let was_resumed = env.options.has_resumed(&program.id);
         match next_plan {
             Some(next) if attempts < ATTEMPTS_MAX && !was_resumed && !journal.is_replay() => {
-                plan = next
+                let findings = losses_of_attempt
+                    .iter()
+                    .map(|it| Finding::clone(&it.finding));
+                plan = AttemptPlan {
+                    earlier_losses: findings.collect(),
+                    ..next
+                };
             }
             _ => {
+                run.losses = losses;
                 run.leftovers = leftovers;
                 run.took_s = took_s;
                 return Ok(run);
             }
         }
     }
+}
+
+/// Appends the losses that an attempt has seen to the record of its service.
+fn record_losses(env: Env<'_>, run: &CaseResult) -> Vec<SeenLoss> {
+    let losses = run.failure.iter().flat_map(|it| losses_in(env.program, it));
+    let seen = losses.map(|(loss, finding)| SeenLoss {
+        entry: env.shared().losses.append(loss),
+        finding: Arc::new(finding.clone()),
+    });
+    seen.collect()
 }
 
 /// Whether a path has returned wrong items of a fixed scenario for no known reason.
@@ -170,10 +194,6 @@ fn is_repeated(earlier: &Finding, Findings(later): &Findings) -> bool {
     later.iter().any(|it| is_alike(&it)) && has_all_items
 }
 
-/// The reason of a case whose wrong items have not come again.
-pub const UNREPEATED: &str =
-    "the defect comes and goes: a second attempt did not return the same wrong items";
-
 /// What a recording keeps of an earlier attempt.
 #[derive(serde::Serialize, serde::Deserialize)]
 struct Unrepeated {
@@ -187,10 +207,10 @@ impl Attempt {
         streak.is_some_and(|(spoiler, _)| spoiler == path)
     }
 
-    /// Adds the wrong items of an earlier attempt that this one has not found again.
+    /// Adds the losses of an earlier attempt that this one has not found again.
     pub fn with_unrepeated(&self, journal: &JournalWriter, run: CaseResult) -> CaseResult {
         let mut all = run.failure.clone().unwrap_or_default();
-        let mut findings = self.plan.wrong_items.clone();
+        let mut findings = self.plan.earlier_losses.clone();
         findings.retain(|earlier| !is_repeated(earlier, &all));
         if !journal.flag("has_unrepeated", !findings.is_empty()) {
             return run;
@@ -233,11 +253,8 @@ impl Attempt {
         let lacks_controls = env.program.has_bulk_data() && run.lacks_controls();
         let needs_repetition = env.policy().repeats_unexplained_loss && may_be_chance(&run);
         if may_add_controls && (lacks_controls || needs_repetition) {
-            let findings = run.failure.iter().flat_map(Findings::counted);
-            let wrong_items = findings.filter(|it| it.shows_wrong_items());
             self.next_plan = Some(AttemptPlan {
                 reads_bulk_controls: true,
-                wrong_items: wrong_items.cloned().collect(),
                 ..self.plan.clone()
             });
         }
@@ -275,7 +292,7 @@ impl Attempt {
         let end = Kind::EarlyEnd(Verdict::Indeterminate);
         let early_end = Findings(vec![Finding::unchecked(step, end, reason.clone())]);
         let before_write = failure_up_to_step(program, index, early_end, &mut run);
-        if before_write.has_wrong_items() {
+        if before_write.has_wrong_items() || !losses_in(program, &before_write).is_empty() {
             return CaseResult {
                 failure: Some(before_write),
                 ..run

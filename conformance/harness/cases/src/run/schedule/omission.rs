@@ -36,6 +36,7 @@ pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, Targe
         let findings = later.failure.iter().flat_map(Findings::counted).collect();
         first.trail.continue_with(later.trail, findings);
         first.leftovers.extend(later.leftovers);
+        first.losses.extend(later.losses);
         first.took_s += later.took_s;
     }
     Ok(first)

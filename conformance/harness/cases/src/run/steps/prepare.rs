@@ -24,6 +24,8 @@ const ACTIVE_WITHIN_S: f64 = 300.0;
 /// How long a new table may take to accept backups, in seconds (DynamoDB takes about 3 to 6).
 const BACKUPS_AVAILABLE_WITHIN_S: f64 = 20.0;
 
+const USES_OF_BUCKETS: [&str; 2] = ["ExportTableToPointInTime", "ImportTable"];
+
 /// Creates the buckets and tables of the case, writes the initial items, and stores each table's name, ARN, id and creation
 /// time in `${name}` variables. Ends the case as unsupported if it needs a capability that is declared missing (`--lacks`).
 pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
@@ -36,7 +38,13 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
             .bindings
             .make_names_unique(&session.resources.prefix);
     }
-    prepare_buckets(session).await?;
+    match prepare_buckets(session).await {
+        Err(Stop::Unsupported(why)) if why.kind.lacks_buckets() => {
+            check_use_of_buckets_is_offered(session).await?;
+            return Err(Stop::Unsupported(why));
+        }
+        outcome => outcome?,
+    }
     let mut first_arn = None;
     for (name, spec) in &session.env.program.tables {
         session.at.label = format!("preparation of table {name}");
@@ -80,6 +88,24 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
     }
     session.at.label = "preparation".to_owned();
     bind_identity(session, first_arn.as_deref()).await
+}
+
+/// A service without S3 may have no exports or imports either, which is the better reason why a case does not run. An empty request shows
+/// that, and changes nothing.
+async fn check_use_of_buckets_is_offered(session: &mut Session<'_>) -> Result<(), Stop> {
+    let mut calls = session.env.program.calls();
+    let Some(call) = calls.find(|it| USES_OF_BUCKETS.contains(&it.call.as_str())) else {
+        return Ok(());
+    };
+    if !session.env.journal.flag("asks_for_operation", true) {
+        return Ok(());
+    }
+    let request = Request::of(&call.call, &json!({}));
+    session.env.check_offered(&request)?;
+    match session.env.target.call(&request).await {
+        Ok(raw) => session.check_supported(&request, &Answer::new(raw)),
+        Err(_) => Ok(()),
+    }
 }
 
 pub async fn create_table(session: &mut Session<'_>, definition: &Value) -> Result<(), Stop> {

@@ -193,6 +193,7 @@ async fn assert_item_programs_pass(seed: u64, steps: u64) {
         matchers: Arc::new(matchers.with_gate(gate)),
         prefix: "lb-test".to_owned(),
         tears_down: false,
+        has_unmoved_timers: false,
     };
     let plan = ItemSettings {
         seed,

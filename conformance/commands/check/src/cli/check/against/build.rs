@@ -5,20 +5,24 @@ use std::sync::Arc;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::run::{CaseResult, Shared};
+use lookback_cases::run::{CaseResult, Options, Shared};
+use lookback_cases::verdict::Throttles;
 use lookback_command::{CommandError, listen};
 use lookback_engine::RerunPolicy;
 use lookback_engine::pool::core_count;
 use lookback_launch::started::{Instance, Launcher};
 use lookback_reporting::incidents::IncidentLog;
+use lookback_reporting::losses::LossRecord;
 use lookback_service::setup::TargetSetup;
 use tokio::sync::Semaphore;
 
 use crate::check::Sparing;
 use crate::cli::args::CheckArgs;
 use crate::cli::check::execute::Steering;
+use crate::cli::check::generated::{self, Generation};
 use crate::cli::check::{CheckCommand, execute};
 use crate::cli::progress::Progress;
+use crate::report::promises;
 
 /// The change or the baseline.
 pub struct Build<'a> {
@@ -27,6 +31,8 @@ pub struct Build<'a> {
     pub setup: TargetSetup,
     /// What the first run has learnt, such as which responses no wait changes. That spares a suspect's turns those waits.
     learnt: Arc<Shared>,
+    /// What it has lost in any run.
+    pub losses: LossRecord,
     /// Processes that have run nothing yet.
     spares: RefCell<Vec<Arc<Instance>>>,
     /// A start takes seconds of CPU, and has a time limit.
@@ -38,18 +44,29 @@ pub struct Build<'a> {
     pub spares_blame: Cell<bool>,
 }
 
+/// What a build has shown in its first run.
+#[derive(Default)]
+pub struct FirstRun {
+    pub results: Vec<CaseResult>,
+    /// The generated programs among them.
+    pub generated: Vec<Case>,
+    pub throttles: Throttles,
+}
+
 impl<'a> Build<'a> {
     pub async fn connect(
         args: CheckArgs,
         check: &CheckCommand<'a>,
         incidents: &IncidentLog,
+        losses: LossRecord,
     ) -> Result<Self, CommandError> {
         let setup = args
             .set_up_target(check.declared_unsupported.needs(), incidents)
             .await?;
         setup.check_shared_clock(&args.at).await?;
         Ok(Self {
-            learnt: args.separate_options(check.corpus, &setup)?.shared,
+            learnt: args.separate_options(check.corpus, &setup, &losses)?.shared,
+            losses,
             args,
             corpus: check.corpus,
             setup,
@@ -86,14 +103,49 @@ impl<'a> Build<'a> {
         count
     }
 
+    /// Runs the cases. For the promises, it also draws programs, as a run without a baseline would.
     pub async fn first_run(
         &self,
+        check: &CheckCommand<'_>,
         cases: &[&Case],
         shows_progress: bool,
-    ) -> Result<Vec<CaseResult>, CommandError> {
-        let learnt = Some(&self.learnt);
-        self.run(&self.args, &self.setup, cases, learnt, shows_progress)
-            .await
+    ) -> Result<FirstRun, CommandError> {
+        let (args, setup) = (&self.args, &self.setup);
+        if !generated::are_drawn(check.selection, check.corpus) {
+            let results = self
+                .run(args, setup, cases, Some(&self.learnt), shows_progress)
+                .await?;
+            return Ok(FirstRun {
+                results,
+                ..FirstRun::default()
+            });
+        }
+        let mut options = args.separate_options(self.corpus, setup, &self.losses)?;
+        let shared = Arc::into_inner(options.shared).unwrap_or_default();
+        // The programs run in several batches, each of which would otherwise begin to count anew.
+        options.shared = Arc::new(shared.with_prefix(&options.prefix));
+        let search = args.search(setup);
+        let open_paths = |runs: &[CaseResult]| {
+            let so_far = check.report_in(check.corpus, runs, &self.losses, Some(setup), 0.0);
+            promises::open_paths(&so_far.promises, check.selection)
+        };
+        let generation = Generation {
+            search: &search,
+            open_paths: &open_paths,
+        };
+        let run = self.run_with(
+            args,
+            setup,
+            cases,
+            options.clone(),
+            Some(generation),
+            shows_progress,
+        );
+        Ok(FirstRun {
+            results: run.await?,
+            generated: search.into_cases(),
+            throttles: options.throttles(),
+        })
     }
 
     /// Runs all cases again, exactly as the first time.
@@ -140,7 +192,6 @@ impl<'a> Build<'a> {
         Ok(Some(TargetSetup::on_started((launcher.clone(), instance))))
     }
 
-    /// Runs the cases, and cleans up.
     async fn run(
         &self,
         args: &CheckArgs,
@@ -149,12 +200,26 @@ impl<'a> Build<'a> {
         shared: Option<&Arc<Shared>>,
         shows_progress: bool,
     ) -> Result<Vec<CaseResult>, CommandError> {
-        let mut options = args.separate_options(self.corpus, setup)?;
+        let mut options = args.separate_options(self.corpus, setup, &self.losses)?;
         options.shared = shared.cloned().unwrap_or(options.shared);
+        self.run_with(args, setup, cases, options, None, shows_progress)
+            .await
+    }
+
+    /// Runs the cases, and cleans up.
+    async fn run_with(
+        &self,
+        args: &CheckArgs,
+        setup: &TargetSetup,
+        cases: &[&Case],
+        mut options: Options,
+        generation: Option<Generation<'_>>,
+        shows_progress: bool,
+    ) -> Result<Vec<CaseResult>, CommandError> {
         options.policy.spares_blame = self.spares_blame.get();
         let steering = Steering {
             progress: Progress::of(shows_progress, cases.len(), &options).into(),
-            generation: None,
+            generation,
             // Any other second run would hide from the comparison what strikes by chance.
             reruns: RerunPolicy {
                 doubts_clock: true,
