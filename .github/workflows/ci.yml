@@ -48,6 +48,12 @@ jobs:
       - name: Allow the user namespaces of bubblewrap, which AppArmor blocks
         if: env.MODE == 'full'
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      # AWS's recordings of DynamoDB, at release 1.0.5. The first shard replays them.
+      - if: env.MODE == 'full' && matrix.shard == 0
+        run: |
+          git clone --quiet --filter=blob:none --no-checkout https://github.com/aws/aws-emulator-evaluation-suite "$RUNNER_TEMP/aws"
+          git -C "$RUNNER_TEMP/aws" checkout --quiet 8105249de -- wire/dynamodb
+          echo "LOOKBACK_RECORDINGS=$RUNNER_TEMP/aws/wire/dynamodb" >>"$GITHUB_ENV"
       - run: .ci/run "$MODE"
         env:
           SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}

@@ -18,7 +18,7 @@ from subprocess import DEVNULL, PIPE, Popen, check_output
 from typing import Any
 from urllib.parse import parse_qs, quote, urlencode, urlsplit
 
-from server import AUTHORIZATION, ENVIRONMENT
+from server import AUTHORIZATION, ENVIRONMENT, with_token
 
 ROOT = Path(__file__).resolve().parents[2]
 ROUTES: dict[str, dict[str, str]] = json.loads((ROOT / "corpus/api/routes.json").read_text())
@@ -121,6 +121,7 @@ class Server(Meter):
 
     def dynamodb(self, name: str, **members: Any) -> Any:
         """See `Meter`."""
+        members = with_token(name.split()[0], members)
         headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"DynamoDB_20120810.{name.split()[0]}"}
         return parsed(self.send(name, "POST /", json.dumps(members), "dynamodb", headers))
 
@@ -207,6 +208,7 @@ class InProcess(Meter):
 
     def dynamodb(self, name: str, **members: Any) -> Any:
         """See `Meter`."""
+        members = with_token(name.split()[0], members)
         return parsed(self.act(name, "call", f"DynamoDB_20120810.{name.split()[0]}", json.dumps(members)))
 
     def backup(self, name: str, **members: Any) -> Any:

@@ -5,6 +5,7 @@ import json
 import re
 import tempfile
 import time
+import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -19,6 +20,11 @@ AUTHORIZATION = (
 ENVIRONMENT = {"AWS_EC2_METADATA_DISABLED": "true", "AWS_ACCESS_KEY_ID": "x", "AWS_SECRET_ACCESS_KEY": "x"}
 
 
+def with_token(operation: str, members: dict[str, Any]) -> dict[str, Any]:
+    """The request as an SDK sends it: an export gets a new ClientToken if it has none."""
+    return {"ClientToken": str(uuid.uuid4()), **members} if operation == "ExportTableToPointInTime" else members
+
+
 def post(address: str, operation: str, body: dict[str, Any], path: str = "/") -> bytes:
     """Send a request that has to succeed."""
     headers = {
@@ -28,7 +34,7 @@ def post(address: str, operation: str, body: dict[str, Any], path: str = "/") ->
         "X-Amz-Target": f"DynamoDB_20120810.{operation}",
     }
     connection = http.client.HTTPConnection(address)
-    connection.request("POST", path, json.dumps(body), headers if operation else {})
+    connection.request("POST", path, json.dumps(with_token(operation, body)), headers if operation else {})
     response = connection.getresponse()
     answer = response.read()
     connection.close()
@@ -79,7 +85,7 @@ def serve(program: str, items: int, *options: str) -> Iterator[tuple[str, Path]]
         (folder / "drills").mkdir()
         with (folder / "drills/items.json").open("w") as file:
             file.writelines(ITEM % (number, number % 9973, number * 0x9E3779B97F4A7C15) for number in range(items))
-        command = [program, "serve", "--port", "0", "--until-eof", "--s3", f"file:{folder}", *options]
+        command = [program, "serve", "--port", "0", "--until-eof", "--throttle", "off", "--s3", f"file:{folder}", *options]
         with Popen(command, stdin=PIPE, stdout=PIPE, text=True, env=ENVIRONMENT) as server:
             try:
                 yield re.findall(r"http://([\d.:]+)", next(iter(server.stdout or [])))[0], folder

@@ -91,7 +91,9 @@ fn every_operation_that_takes_the_arn_of_a_table_is_sent_one() {
     let unsent = operations.filter(|(name, it)| {
         let shape =
             &api["shapes"][it["input"].as_str().unwrap_or_default()]["members"]["TableName"];
-        shape.as_str().is_some_and(|it| it.starts_with("TableArn"))
+        shape
+            .as_str()
+            .is_some_and(|it| it.starts_with("TableNameOrArn"))
             && !sent
                 .iter()
                 .any(|it| it["call"] == **name || it["pages"] == **name)

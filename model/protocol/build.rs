@@ -58,19 +58,6 @@ fn element_shape(shape: &ShapeRow) -> Option<&str> {
     shape.member.as_deref().or(shape.value.as_deref())
 }
 
-/// The members of a structure in serialization order.
-fn ordered_members(shape: &ShapeRow) -> Vec<&(String, String)> {
-    let mut members: Vec<_> = shape.members.0.iter().collect();
-    members.sort_by_key(|(name, _)| {
-        shape
-            .written_first
-            .iter()
-            .position(|first| first == name)
-            .unwrap_or(usize::MAX)
-    });
-    members
-}
-
 /// Adds a shape and every shape nested in it to `reached`.
 fn collect_reachable(shapes: &Shapes, name: &str, reached: &mut BTreeSet<String>) {
     let Some(shape) = shapes.get(name).filter(|_| reached.insert(name.to_owned())) else {
@@ -100,7 +87,7 @@ fn types(shapes: &Shapes, request_shapes: &BTreeSet<String>) -> Result<String, B
             return Err(format!("{name} has more than 64 members").into());
         }
         let (mut fields, mut names, mut reads) = (String::new(), Vec::new(), String::new());
-        for (index, (member, shape)) in ordered_members(shape).into_iter().enumerate() {
+        for (index, (member, shape)) in shape.members.0.iter().enumerate() {
             let field = snake_case(member);
             let mut field_type = rust_type(shapes, shape.trim_end_matches('!'), item)?;
             let mut attribute = format!("rename = {member:?}");

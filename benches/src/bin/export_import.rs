@@ -110,12 +110,13 @@ impl SharedModel {
     /// Requests an export and advances the clock until it is ready to be written.
     fn start_export_and_wait(
         &self,
+        token: &str,
         store: &Store,
         runtime: &Handle,
     ) -> Result<DueExport, Box<dyn Error>> {
         let table = self.call("DescribeTable", &json!({"TableName": request::TABLE}))?;
         let arn = table.get("Table").and_then(|table| table.get("TableArn"));
-        let request = json!({"TableArn": arn, "S3Bucket": BUCKET});
+        let request = json!({"TableArn": arn, "S3Bucket": BUCKET, "ClientToken": token});
         self.call("ExportTableToPointInTime", &request)?;
         let begun = self.enter(|service, _| service.next_begun_export());
         let begun = begun.flatten().ok_or("no export has begun")?;
@@ -233,7 +234,7 @@ fn measure(items: u32, folder: &Path) -> Result<(), Box<dyn Error>> {
     let (mut uncompressed_bytes, mut stored_bytes, mut peak_bytes) = (0, 0, 0);
     let mut first_data_file = String::new();
     for repetition in 0..REPETITIONS {
-        let due = model.start_export_and_wait(&store, runtime)?;
+        let due = model.start_export_and_wait(&format!("export-{repetition}"), &store, runtime)?;
         let (written, timing) = timed(|| export::write(&store, &due, runtime));
         written.map_err(|failure| failure.message)?;
         exports.push(timing);

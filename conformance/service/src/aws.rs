@@ -1,6 +1,7 @@
 //! Code that `check`, `soak` and `explore` share on real DynamoDB: cost confirmation, the command that cleans up, and the location.
 
 pub mod args;
+mod keys;
 
 use std::fmt;
 
@@ -56,17 +57,20 @@ impl fmt::Display for Location {
 }
 
 /// With `--aws`, lets a run start only with consent and within the budget. `plan` yields the run's name and cost estimate;
-/// that takes seconds, so it is skipped if the user has agreed without a budget.
+/// that takes seconds, so it is skipped if the user has agreed without a budget, and the keys have no known expiry.
 ///
 /// # Errors
-/// The estimate is above `--budget`, or `--i-accept-costs` is missing.
+/// The estimate is above `--budget`, the keys expire before the run may end, or `--i-accept-costs` is missing.
 pub async fn confirm_cost(
     args: &AwsArgs,
     BudgetArgs { budget }: BudgetArgs,
     region: &str,
+    is_resumable: bool,
     plan: impl Future<Output = Result<(String, Estimate), CommandError>>,
 ) -> Result<(), CommandError> {
-    if !args.aws || (args.i_accept_costs && budget.is_none()) {
+    // A run that can be resumed goes on with other keys.
+    let expiry = keys::expiry(args).filter(|_| !is_resumable);
+    if !args.aws || (args.i_accept_costs && budget.is_none() && expiry.is_none()) {
         return Ok(());
     }
     lookback_command::print_diagnostic(
@@ -74,6 +78,9 @@ pub async fn confirm_cost(
     );
     let (name, estimate) = plan.await?;
     print(&format!("plan for {name} in {region}\n{estimate}"));
+    if let Some(expiry) = expiry {
+        keys::check_lifetime(expiry, jiff::Timestamp::now(), estimate.duration())?;
+    }
     let total = estimate.total();
     match budget {
         Some(budget) if total > budget => Err(CommandError(format!(

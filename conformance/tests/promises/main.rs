@@ -20,7 +20,7 @@ mod rates;
 mod timeline;
 
 use lookback_allocator as _;
-use lookback_check::report::promises::{Answer, add_throttles};
+use lookback_check::report::promises::{Answer, add_throttles, demand_limits};
 use lookback_check::report::{Outcome, terminal};
 use lookback_mutants::{mutant, prelude, promises as defects};
 
@@ -73,6 +73,21 @@ fn the_row_of_the_rates_says_what_it_saw() {
     ] {
         let service = Limited::new(Algorithm::Bucket, limits);
         assert_eq!(cell(&row(&service, RATES, Clock::Real)), expected);
+    }
+}
+
+#[test]
+fn a_strict_run_demands_the_limits() {
+    for (limits, expected) in [
+        (&[][..], "broken: has no limits"),
+        (&DOCUMENTED, "kept: enforces the limits"),
+    ] {
+        let service = Limited::new(Algorithm::Bucket, limits);
+        let runs = run(&service, &sample([RATES]), Clock::Real);
+        let mut report = report(&runs);
+        report.promises = rows(&runs);
+        demand_limits(&mut report);
+        assert_eq!(cell(&report.promises[RATES]), expected);
     }
 }
 

@@ -69,6 +69,8 @@ error_codes! {
     InvalidExportTimeException, Service;
     /// The table cannot be restored to the requested time (ERRORS-009).
     InvalidRestoreTimeException, Service;
+    /// The request is signed both in its header and in its URL (AWS record 16.46 in `corpus/records`).
+    InvalidSignatureException, Framework;
     /// An item collection with local indexes is full (TABLE-008).
     ItemCollectionSizeLimitExceededException, Service;
     /// A count quota is exhausted (ERRORS-016).
@@ -174,6 +176,8 @@ pub struct ServiceError {
     pub cancellation_reasons: Vec<CancellationReason>,
     /// The id of the clause by which the request is rejected, where the type of the error does not say it.
     pub clause: Option<&'static str>,
+    /// Whether an attribute value has no type or several.
+    pub is_about_types: bool,
 }
 
 impl ServiceError {
@@ -185,7 +189,31 @@ impl ServiceError {
             item: None,
             cancellation_reasons: Vec::new(),
             clause: None,
+            is_about_types: false,
         }
+    }
+
+    /// Creates an error that has only its type.
+    pub fn without_message(code: ErrorCode) -> Self {
+        Self {
+            message: None,
+            ..Self::new(code, "")
+        }
+    }
+
+    /// Puts a text before the message.
+    #[must_use]
+    pub fn prefixed(mut self, prefix: &str) -> Self {
+        self.message.get_or_insert_default().insert_str(0, prefix);
+        self
+    }
+
+    /// A ValidationException about one violated constraint of the member at `path`, in the words of [`crate::shape`].
+    pub fn violation(value: Option<&str>, path: &str, constraint: &str) -> Self {
+        let value = value.map_or("null".to_owned(), |value| format!("'{value}'"));
+        Self::validation(format!(
+            "1 validation error detected: Value {value} at '{path}' failed to satisfy constraint: {constraint}"
+        ))
     }
 
     /// Names the clause by which the request is rejected. A report cites it if a service accepts that request.
@@ -213,14 +241,20 @@ impl ServiceError {
     /// itself. Messages about the number of types in a value never get the prefix (AWS record 13.1 in
     /// `corpus/records`).
     #[must_use]
-    pub fn with_error_count(mut self) -> Self {
-        const COUNT_PREFIX: &str = "1 validation error detected: ";
-        const EXEMPT_PREFIX: &str = "Supplied AttributeValue ";
-        if let Some(message) = &mut self.message
-            && !message.starts_with(COUNT_PREFIX)
-            && !message.starts_with(EXEMPT_PREFIX)
-        {
-            message.insert_str(0, COUNT_PREFIX);
+    pub fn with_error_count(self) -> Self {
+        match self.is_about_types {
+            true => self,
+            false => self.prefixed("1 validation error detected: "),
+        }
+    }
+
+    /// Says where an attribute value is, if the error is that it has no type or several. Other errors about values
+    /// do not say that (AWS record 23.4 in `corpus/records`).
+    #[must_use]
+    pub fn locating_types(mut self, prefix: &str, suffix: &str) -> Self {
+        if self.is_about_types {
+            self.message.get_or_insert_default().push_str(suffix);
+            return self.prefixed(prefix);
         }
         self
     }

@@ -15,7 +15,7 @@ mod update_size;
 
 pub use guard::Guard;
 pub use return_values::ReturnValues;
-pub use rules::{IndexKey, ItemRules};
+pub use rules::{IndexKey, ItemRules, index_type_mismatch, key_is_no_document};
 
 /// The error message for an oversized item (ITEM-006).
 pub const TOO_LARGE: &str = "Item size has exceeded the maximum allowed size";

@@ -8,6 +8,7 @@
 //! - [`item_op`]: the effect of one operation on one item.
 //! - [`export`]: the records and object names of an export.
 //! - [`error`]: error responses.
+//! - [`java`]: the order in which DynamoDB's messages list names.
 //! - [`time`]: units of time.
 //!
 //! The reference model, the checker and the simulation all build on this crate.
@@ -16,6 +17,7 @@ pub mod error;
 pub mod export;
 pub mod expression;
 pub mod item_op;
+pub mod java;
 pub mod key;
 pub mod number;
 pub mod shape;

@@ -7,16 +7,19 @@
 //! An invalid body gives one of two errors:
 //!
 //! - a SerializationException for malformed JSON or the first value of a wrong type (`shape::mismatch`);
-//! - otherwise one ValidationException that lists the violated constraints (`shape::report`).
+//! - otherwise one ValidationException. The item operations report a few violations at a time (`shape::staged`), unless a
+//!   required member is missing. Then they list all of them, as the other operations always do (`shape::listed`).
 
 mod access;
 mod check;
 mod constraint;
 mod file;
+mod listed;
 pub(crate) mod mismatch;
 mod model;
-mod report;
-mod wording;
+mod print;
+mod staged;
+mod violation;
 
 use std::sync::LazyLock;
 
@@ -49,13 +52,33 @@ pub fn api() -> Result<&'static Api, ServiceError> {
 /// - ValidationException: members are missing or break a constraint; all of them in one text
 ///   (VALIDATION-001).
 pub fn parse<T: DeserializeOwned>(shape: &'static Shape, body: &[u8]) -> Result<T, ServiceError> {
-    let log = report::ViolationLog::default();
+    let log = violation::ViolationLog::default();
     let mut text = serde_json::Deserializer::from_slice(body);
     let request = T::deserialize(check::Checked::root(&mut text, shape, &log))
         .and_then(|request| text.end().map(|()| request))
         .map_err(mismatch::serialization_error)?;
-    match report::message(shape, log, body) {
-        None => Ok(request),
-        Some(message) => Err(ServiceError::validation(message).citing("VALIDATION-033")),
+    let violations = log.into_violations();
+    if violations.is_empty() {
+        return Ok(request);
+    }
+    Err(validation_error(shape, violations, body))
+}
+
+/// `body` is parsed again to quote the values, which the first pass does not keep.
+fn validation_error(
+    shape: &'static Shape,
+    violations: Vec<violation::Violation>,
+    body: &[u8],
+) -> ServiceError {
+    let request = serde_json::from_slice(body).unwrap_or_default();
+    let is_complete = !violations.iter().any(violation::Violation::is_missing);
+    let error = if staged::applies_to(shape) && is_complete {
+        staged::error(shape, violations, &request)
+    } else {
+        listed::error(shape, violations, &request)
+    };
+    match error.clause {
+        Some(_) => error,
+        None => error.citing("VALIDATION-033"),
     }
 }

@@ -20,9 +20,8 @@ mod value;
 pub use answer_item::AnswerItem;
 pub use answer_value::write_item;
 pub use error_body::error_body;
-pub(crate) use from_wire::check_name;
-pub use from_wire::item_from_wire;
-pub use from_wire::values_from_wire;
+pub(crate) use from_wire::{check_name, check_name_length};
+pub use from_wire::{item_from_wire, update_values_from_wire, values_from_wire};
 pub use operation::{
     NoMembers, Operation, OperationInput, Request, Response, is_known_operation_name,
 };

@@ -1,6 +1,7 @@
 //! The policy of a table, a vault or a bucket (rules 46 and 65 of `corpus/aws-backup.md`).
 //!
-//! Conditions are not evaluated, and a call has an account but no user. A `Deny` that depends on either is refused when it is
+//! The only condition that is evaluated is `aws:SecureTransport`: every call counts as sent over TLS, as an SDK sends it to AWS.
+//! Other conditions are not, and a call has an account but no user. A `Deny` that depends on either is refused when it is
 //! set ([`AccessPolicy::check_denials`]), so every stored one is enforced. An `Allow` that does is taken to apply, so that no
 //! correct program is blocked.
 
@@ -74,6 +75,20 @@ fn is_conditional(statement: &Value) -> bool {
     let condition = statement.get("Condition").and_then(Value::as_object);
     let (resources, _) = element(statement, "Resource");
     condition.is_some_and(|it| !it.is_empty()) || resources.iter().any(|it| it.contains("${"))
+}
+
+/// Whether its condition holds only for a call without TLS. All parts of a condition have to hold, so the others do not matter.
+fn is_for_plain_http(statement: &Value) -> bool {
+    let tests = ["Bool", "BoolIfExists"].map(|it| statement.get("Condition")?.get(it)?.as_object());
+    let is_false = |it: &Value| {
+        *it == false
+            || it
+                .as_str()
+                .is_some_and(|it| it.eq_ignore_ascii_case("false"))
+    };
+    tests.into_iter().flatten().flatten().any(|(key, values)| {
+        key.eq_ignore_ascii_case("aws:SecureTransport") && listed(Some(values)).iter().all(is_false)
+    })
 }
 
 fn is_user_or_role(principal: &str) -> bool {
@@ -177,11 +192,11 @@ impl AccessPolicy {
         })
     }
 
-    /// The statements that deny, each with its number, counted from 1.
+    /// The statements that may deny a call, each with its number, counted from 1.
     fn denials(&self) -> impl Iterator<Item = (usize, &Value)> {
         (1..)
             .zip(&self.statements)
-            .filter(|(_, it)| has_effect(it, "Deny"))
+            .filter(|(_, it)| has_effect(it, "Deny") && !is_for_plain_http(it))
     }
 
     pub(crate) fn has_denials(&self) -> bool {
@@ -230,7 +245,11 @@ impl AccessPolicy {
 
     /// Why AWS may treat the policy differently.
     pub fn unenforced(&self) -> Option<&'static str> {
-        if self.statements.iter().any(is_conditional) {
+        if self
+            .statements
+            .iter()
+            .any(|it| has_effect(it, "Allow") && is_conditional(it))
+        {
             return Some("an Allow applies whatever its conditions are");
         }
         let lacks_resource = |it| element(it, "Resource").0.is_empty();

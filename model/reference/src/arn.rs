@@ -2,6 +2,9 @@
 
 use crate::caller::Caller;
 
+/// The longest name of a table, an index or a backup.
+pub(crate) const NAME_CHARS_MAX: usize = 255;
+
 /// The parts of a DynamoDB resource name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Arn<'a> {
@@ -115,6 +118,8 @@ pub(crate) fn table_arn(caller: &Caller, table: &str) -> String {
     )
 }
 
+pub(crate) const INVALID_RESOURCE_TYPE: &str = "Invalid resource type";
+
 /// The constraint that a malformed table ARN violates (AWS record 14.32 in `corpus/records`).
 pub(crate) fn table_arn_violation(text: &str) -> &'static str {
     let fields: Vec<&str> = text.splitn(6, ':').collect();
@@ -122,7 +127,7 @@ pub(crate) fn table_arn_violation(text: &str) -> &'static str {
     let resource = fields.last().and_then(|resource| resource.split_once('/'));
     match resource {
         Some((kind, name)) if has_all_fields && kind != "table" && is_resource_name(name) => {
-            "Invalid resource type"
+            INVALID_RESOURCE_TYPE
         }
         _ => {
             "Valid ARN format is 'arn:<awsPartition>:<vendor>:<region>:<subscriber>:resourceType/resourceName', \
@@ -134,7 +139,7 @@ pub(crate) fn table_arn_violation(text: &str) -> &'static str {
 
 /// Whether a text is a legal table, index or backup name: `[a-zA-Z0-9_.-]+`, 3 to 255 characters (VALIDATION-003).
 pub(crate) fn is_resource_name(text: &str) -> bool {
-    (3..=255).contains(&text.len())
+    (3..=NAME_CHARS_MAX).contains(&text.len())
         && text
             .bytes()
             .all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'-'))

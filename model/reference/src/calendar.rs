@@ -1,7 +1,7 @@
 //! Truncates timestamps and formats them for messages.
 
 use jiff::Timestamp;
-use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
+use lookback_protocol::time::{DAY_US, MILLISECOND_US, SECOND_US};
 
 /// Formats with exactly three fractional digits: `2026-09-18T15:07:28.123Z`.
 pub(crate) fn iso_8601_millis(instant_us: i64) -> String {
@@ -14,14 +14,18 @@ pub(crate) fn iso_8601_shortest(instant_us: i64) -> String {
     iso_8601_shortest_ns(i128::from(instant_us) * 1_000)
 }
 
-/// Like [`iso_8601_shortest`], with nanoseconds: `2026-09-18T15:07:55.095044918Z`.
+/// Like [`iso_8601_shortest`], with nanoseconds: `2026-09-18T15:07:55.095044918Z`. A year beyond 9999 has a plus (record
+/// 19.16).
 pub(crate) fn iso_8601_shortest_ns(instant_ns: i128) -> String {
-    let limit = if instant_ns < 0 {
-        Timestamp::MIN
-    } else {
-        Timestamp::MAX
-    };
-    let instant = Timestamp::from_nanosecond(instant_ns).unwrap_or(limit);
+    // The calendar repeats every 400 years, which is how a year beyond jiff's range is found.
+    const CYCLE_NS: i128 = 146_097 * DAY_US as i128 * 1_000;
+    if instant_ns >= CYCLE_NS {
+        let early = iso_8601_shortest_ns(instant_ns % CYCLE_NS);
+        let (year, rest) = early.split_at(4);
+        let year = year.parse().unwrap_or(0) + 400 * (instant_ns / CYCLE_NS);
+        return format!("{}{year}{rest}", if year > 9999 { "+" } else { "" });
+    }
+    let instant = Timestamp::from_nanosecond(instant_ns).unwrap_or(Timestamp::MIN);
     let units_ns = [1_000_000_000, 1_000_000, 1_000];
     let groups = units_ns.iter().take_while(|unit| instant_ns % **unit != 0);
     format!("{instant:.*}", 3 * groups.count())

@@ -189,15 +189,10 @@ impl Choices {
         self.choose("lag", serial, usual_us, usual_us, permitted)
     }
 
-    /// Whether to report the undocumented PointInTimeRecoveryWindowDays (record S17). Adversarial mode omits it to
-    /// expose clients that depend on it.
-    pub(crate) fn reports_window_days(&self) -> bool {
+    /// Whether to report the undocumented PointInTimeRecoveryWindowDays and TableThroughputModeSummary (records S17,
+    /// 21.6). Adversarial mode omits them to expose clients that depend on them.
+    pub(crate) fn reports_undocumented_members(&self) -> bool {
         self.mode_of(ChoiceKind::WindowDays) != Mode::Adversarial
-    }
-
-    /// Whether to report the undocumented TableThroughputModeSummary (record 21.6).
-    pub(crate) fn reports_throughput_mode(&self) -> bool {
-        self.mode_of(ChoiceKind::WindowDays) == Mode::Typical
     }
 
     /// Invents the last three digits of the nanosecond timestamp in the error for an invalid restore time (record S10),

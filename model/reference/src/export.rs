@@ -22,7 +22,7 @@ use crate::failure::Failure;
 use crate::storage::StoreId;
 
 pub(crate) use content::{Changes, ExportContent};
-pub(crate) use filter::{Filter, check_filter_form};
+pub(crate) use filter::{Filter, read_filter_values};
 pub(crate) use kms_key::missing_kms_key_failure;
 pub use output::{BegunExport, DueExport, ExportProgress, PartialExport};
 pub(crate) use registry::{Exports, export_arn};
@@ -57,7 +57,7 @@ pub(crate) enum ExportStage {
 pub(crate) struct Export {
     pub arn: String,
     pub id: String,
-    /// The original request, with a generated token if it had none.
+    /// The original request.
     pub request: ExportTableToPointInTimeInput,
     /// The validated ExpressionAttributeValues of its filter.
     pub filter_values: Option<BTreeMap<String, AttributeValue>>,

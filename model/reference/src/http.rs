@@ -137,11 +137,11 @@ impl Service {
 
 /// The error for an X-Amz-Target outside DynamoDB's API. Requests for stream records are also signed for `dynamodb`.
 fn unknown_target(target: &str) -> ServiceError {
-    unknown_operation(match target.strip_prefix("DynamoDBStreams_20120810.") {
-        Some(operation) => format!(
+    match target.strip_prefix("DynamoDBStreams_20120810.") {
+        Some(operation) => unknown_operation(format!(
             "Lookback does not serve {operation} of DynamoDB Streams: it keeps no stream records. DescribeTable returns \
              a stream's ARN, and an incremental export returns a table's changes"
-        ),
-        None => format!("X-Amz-Target must be {TARGET_PREFIX}OPERATION, not {target:?}"),
-    })
+        )),
+        None => ServiceError::without_message(ErrorCode::UnknownOperationException),
+    }
 }

@@ -7,11 +7,6 @@ pub(crate) fn table_id(seed: u64, serial: u64) -> String {
     uuid(seed, "table", serial)
 }
 
-/// The idempotency token of a request that came without one (EXPORT-API-007).
-pub(crate) fn generated_token(seed: u64, serial: u64) -> String {
-    uuid(seed, "token", serial)
-}
-
 /// A reproducible UUID in the version 4 format. `purpose` separates the UUIDs that share a `serial`.
 pub(crate) fn uuid(seed: u64, purpose: &str, serial: u64) -> String {
     let serial_bytes = serial.to_le_bytes();

@@ -33,6 +33,7 @@ mod put_item;
 mod query;
 mod query_range;
 mod resource_by_arn;
+mod resource_first;
 mod resource_policy;
 mod restore_table_from_backup;
 mod restore_table_to_point_in_time;
@@ -98,7 +99,7 @@ handlers! {
     UpdateContinuousBackups => by_ref(continuous_backups::update_continuous_backups),
     CreateTable => by_ref(create_table::create_table),
     DescribeTable => by_ref(describe_table::describe_table),
-    UpdateTable => by_ref(update_table::update_table),
+    UpdateTable => update_table::update_table,
     DeleteTable => by_ref(delete_table::delete_table),
     ListTables => by_ref(list_tables::list_tables),
     PutItem => put_item::put_item,
@@ -146,11 +147,18 @@ fn run_json<I: OperationInput>(
     body: &[u8],
     handler: impl Fn(&mut Service, &Call<'_>, I) -> Result<I::Output, ServiceError>,
 ) -> Result<Vec<u8>, ServiceError> {
-    let input = I::parse(body);
-    if input.is_err() {
-        service.throttle_invalid_request(call, I::OPERATION)?;
-    }
-    let input = input?;
+    let input = match I::parse(body) {
+        Ok(input) => input,
+        Err(error) => {
+            service.throttle_invalid_request(call, I::OPERATION)?;
+            return Err(resource_first::first_error(
+                I::OPERATION,
+                body,
+                call.caller,
+                error,
+            ));
+        }
+    };
     let call = service.begin_call(call.now_us, call.caller, I::OPERATION)?;
     if service.has_table_denials {
         authorize(service, &call, I::OPERATION, body)?;
@@ -168,17 +176,18 @@ fn by_ref<I, R>(
     move |service, call, input| handler(service, call, &input)
 }
 
-/// UnknownOperationException (WIRE-001). DynamoDB sends no message, but the model adds one to say what it does not
-/// support.
+/// UnknownOperationException (WIRE-001). For an operation that DynamoDB has, the message says that the model
+/// does not support it.
 pub(crate) fn unknown_operation(message: impl Into<String>) -> ServiceError {
     ServiceError::new(ErrorCode::UnknownOperationException, message)
 }
 
 /// The error for an operation without a handler.
 fn unsupported_operation(operation: &str) -> ServiceError {
-    let advice = if !is_known_operation_name(operation) {
-        "it is not in the DynamoDB API that this version knows. Check the spelling"
-    } else if operation.contains("Execute") {
+    if !is_known_operation_name(operation) {
+        return ServiceError::without_message(ErrorCode::UnknownOperationException);
+    }
+    let advice = if operation.contains("Execute") {
         "it has no PartiQL. Use the item operations, Query or Scan instead"
     } else if operation.contains("Bulk") {
         "use BatchWriteItem or ImportTable instead"

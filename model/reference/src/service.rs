@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::ids::table_id;
 use crate::op;
 use crate::promises::rate_limits::{Throttle, Throttling};
-use crate::storage::{ItemTotals, Position, Storage, Store};
+use crate::storage::{ItemTotals, Position, Storage, Store, StoreId};
 use crate::table::{Definition, RestoreOrigin, Table, TableInit, Tags, authorize};
 use crate::tenant::Tenant;
 
@@ -323,7 +323,7 @@ impl Service {
             store: self.storage.add(store),
             tags,
             name,
-            reports_throughput_mode: self.choices.reports_throughput_mode(),
+            reports_throughput_mode: self.choices.reports_undocumented_members(),
         });
         self.schedule_status_change(visible_us);
         self.schedule_status_change(active_us);
@@ -352,6 +352,16 @@ impl Service {
     pub(crate) fn allocate_commit_position(&mut self) -> Position {
         let position = self.commit_position();
         self.sequence += 1;
+        position
+    }
+
+    /// Makes a store's items at a recent instant readable, and returns the position that they precede.
+    pub(crate) fn recall_items_at(&mut self, store: StoreId, instant_us: i64) -> Position {
+        let mut next = self.commit_position();
+        let position = self
+            .storage
+            .repeat_writes_after(store, instant_us, &mut next);
+        self.sequence = next.sequence;
         position
     }
 

@@ -9,7 +9,6 @@ mod describe;
 mod encryption;
 mod integrations;
 mod key_schema;
-mod name_set;
 mod pitr;
 mod policy;
 mod propagated;
@@ -26,12 +25,14 @@ use lookback_protocol::item_op::ItemRules;
 use background::BackgroundChanges;
 pub(crate) use background::IndexChange;
 pub(crate) use capacity::{
-    TABLE_UNITS_MAX, check_throughput_limit, index_throughput, new_index_on_demand_limits,
-    on_demand_limits, table_throughput,
+    TABLE_UNITS_MAX, changed_on_demand_limits, check_throughput_bounds, check_throughput_limit,
+    index_throughput, new_index_on_demand_limits, on_demand_limits, table_throughput,
 };
-pub(crate) use create::{GLOBAL_INDEXES_MAX, attribute_types, check_table_class, index, stream};
+pub(crate) use create::{
+    GLOBAL_INDEXES_MAX, attribute_types, check_definition_count, index, stream,
+};
 pub(crate) use definition::{Billing, Definition, Encryption, GlobalIndex, Index, Throughput};
-pub(crate) use denials::{authorize, authorize_action};
+pub(crate) use denials::{authorize, authorize_action, check_author_keeps_access};
 pub(crate) use encryption::{MANAGED_KEY, encryption};
 pub(crate) use integrations::{Insights, KinesisDestination, Transition};
 pub(crate) use key_schema::{global_key_schema, key_schema_to_wire};
@@ -89,6 +90,8 @@ pub(crate) struct Deletion {
     pub requested_us: i64,
     /// Backup operations still find the table until this time (BACKUP-CREATE-013).
     pub backups_allowed_until_us: i64,
+    /// The creation time of the SYSTEM backup, if any.
+    pub system_backup_created_us: i64,
     /// When the SYSTEM backup, if any, is listed (SYSTEM-BACKUP-001).
     pub system_backup_us: i64,
     /// The first commit after DeleteTable. Writes succeed until the table is gone, but the SYSTEM backup excludes them.

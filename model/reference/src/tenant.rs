@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 
-use crate::arn::{Arn, is_resource_name, table_arn_violation};
+use crate::arn::{Arn, INVALID_RESOURCE_TYPE, is_resource_name, table_arn_violation};
 use crate::backup::{Backup, BackupKey};
 use crate::caller::Caller;
 use crate::export::Exports;
@@ -138,64 +138,47 @@ pub(crate) fn table_not_found(name: &str) -> ServiceError {
     )
 }
 
-/// Validates a table name or ARN and returns the name (VALIDATION-003, -004, -030). `parameter_name` names the
-/// parameter in error messages, in lower camel case. An ARN of another account is denied access, and one of another
-/// region is invalid.
-pub(crate) fn table_name<'a>(
-    text: &'a str,
-    parameter_name: &str,
-    caller: &Caller,
-) -> Result<&'a str, ServiceError> {
-    let arn = Arn::parse(text).filter(|arn| arn.service == "dynamodb" && arn.child.is_none());
-    if arn
-        .as_ref()
-        .is_some_and(|arn| arn.account != caller.account)
-    {
-        return Err(access_denied());
-    }
-    let other_region = arn.as_ref().is_some_and(|arn| arn.region != caller.region);
-    let name = arn.map_or(text, |arn| arn.table);
-    if is_resource_name(name) && !other_region {
-        return Ok(name);
-    }
-    let violations = if other_region {
-        vec!["Invalid AWS region"]
-    } else if text.starts_with("arn:") {
-        vec![table_arn_violation(text)]
-    } else {
-        name_violations(text)
-    };
-    let texts: Vec<String> = violations
-        .iter()
-        .map(|constraint| {
-            format!(
-                "Value '{text}' at '{parameter_name}' failed to satisfy constraint: {constraint}"
-            )
-        })
-        .collect();
-    let plural = if texts.len() == 1 { "" } else { "s" };
-    Err(ServiceError::validation(format!(
-        "{} validation error{plural} detected: {}",
-        texts.len(),
-        texts.join("; ")
-    ))
-    .citing("VALIDATION-003"))
+/// The name of the table that a TableName gives, as an operation on tables reads it (VALIDATION-004, -030; AWS record
+/// 22.31 in `corpus/records`).
+pub(crate) fn table_name<'a>(text: &'a str, caller: &Caller) -> Result<&'a str, ServiceError> {
+    name_or_violation(text, caller)?.map_err(|constraint| {
+        let message = format!("{constraint} in '{text}'");
+        let error = match constraint {
+            INVALID_REGION | INVALID_RESOURCE_TYPE => {
+                ServiceError::validation(message).with_error_count()
+            }
+            _ => ServiceError::violation(Some(text), "tableName", constraint),
+        };
+        error.citing("VALIDATION-003")
+    })
 }
 
-/// The constraints that an invalid table name violates (VALIDATION-003).
-fn name_violations(text: &str) -> Vec<&'static str> {
-    let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'-');
-    let mut violations = Vec::new();
-    if text.is_empty() || !text.bytes().all(is_legal) {
-        violations.push("Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+");
-    }
-    if text.len() < 3 {
-        violations.push("Member must have length greater than or equal to 3");
-    }
-    if text.len() > 255 {
-        violations.push("Member must have length less than or equal to 255");
-    }
-    violations
+/// Like [`table_name`], with the messages of the item operations (record 14.32).
+pub(crate) fn item_table_name<'a>(text: &'a str, caller: &Caller) -> Result<&'a str, ServiceError> {
+    name_or_violation(text, caller)?.map_err(|constraint| {
+        ServiceError::violation(Some(text), "tableName", constraint).citing("VALIDATION-003")
+    })
+}
+
+const INVALID_REGION: &str = "Invalid AWS region";
+
+/// The table's name, or the constraint that the text violates. The API model has checked a text that is no ARN, unless
+/// the request is a typed one.
+///
+/// # Errors
+/// An ARN of another account is denied access.
+fn name_or_violation<'a>(
+    text: &'a str,
+    caller: &Caller,
+) -> Result<Result<&'a str, &'static str>, ServiceError> {
+    let arn = Arn::parse(text).filter(|arn| arn.service == "dynamodb" && arn.child.is_none());
+    Ok(match arn {
+        Some(arn) if arn.account != caller.account => return Err(access_denied()),
+        Some(arn) if arn.region != caller.region => Err(INVALID_REGION),
+        Some(arn) if is_resource_name(arn.table) => Ok(arn.table),
+        None if is_resource_name(text) => Ok(text),
+        _ => Err(table_arn_violation(text)),
+    })
 }
 
 /// `Access is denied` (ERRORS-017).

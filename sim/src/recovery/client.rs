@@ -131,9 +131,15 @@ impl Client {
         client
     }
 
-    /// Parses a JSON input as a request, and reports it if it is invalid.
+    /// Parses a JSON input as a request, and reports it if it is invalid. Like an SDK, it gives an export a token if that has none.
     pub fn request(&self, operation: Operation, input: &Value) -> Option<Request> {
         match Request::parse(operation, &serde_json::to_vec(input).ok()?) {
+            Ok(Request::ExportTableToPointInTime(mut export)) if export.client_token.is_none() => {
+                let number = self.driver.next_token_number.get();
+                self.driver.next_token_number.set(number + 1);
+                export.client_token = Some(format!("filled-in-{number}"));
+                Some(Request::ExportTableToPointInTime(export))
+            }
             Ok(request) => Some(request),
             Err(error) => self.fail("a generated request is invalid", format!("{error:?}")),
         }

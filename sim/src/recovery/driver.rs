@@ -33,6 +33,7 @@ pub(super) struct Driver {
     pub store: Rc<dyn Store>,
     pub scenario: Scenario,
     pub next_client_number: Cell<u32>,
+    pub next_token_number: Cell<u32>,
     pub state: RefCell<State>,
     admin_stats: RefCell<AdminStats>,
     coverage_counts: RefCell<BTreeMap<&'static str, u64>>,
@@ -74,6 +75,7 @@ pub(super) async fn run(
         store,
         scenario: scenario.clone(),
         next_client_number: Cell::new(0),
+        next_token_number: Cell::new(0),
         state: RefCell::default(),
         admin_stats: RefCell::default(),
         coverage_counts: RefCell::new(

@@ -248,6 +248,9 @@ fn case_report(
         clause: clause_id.to_owned(),
         statement: clause.map(|it| it.statement.clone()).unwrap_or_default(),
         strength,
+        last_seen: corpus
+            .last_seen(clause_id, &case.records)
+            .map(str::to_owned),
         evidence: evidence::citation_lines(corpus, clause_id, &case.records),
         standing,
         needs_update,

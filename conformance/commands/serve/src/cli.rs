@@ -22,7 +22,7 @@ use crate::resources;
 /// Which request rate limits the model enforces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum ThrottlingMode {
-    /// None.
+    /// None, for benchmarks.
     Off,
     /// The documented ceilings.
     Documented,
@@ -105,9 +105,9 @@ pub struct Args {
     /// How long a restored table is CREATING, in milliseconds [default: 1000 exact, 200000 typical]
     #[arg(long, value_name = "MS", help_heading = LIMITS_HEADING)]
     pub restore_ms: Option<u32>,
-    /// Which rates of calls are enforced; calls beyond them are throttled. They are those of one connection: DynamoDB accepts far more over many
-    #[arg(long, value_enum, default_value = "off", help_heading = LIMITS_HEADING)]
-    pub throttle: ThrottlingMode,
+    /// Which rates of calls are enforced; calls beyond them are throttled. They are those of one connection: DynamoDB accepts far more over many [default: documented under --clock real, otherwise off]
+    #[arg(long, value_enum, help_heading = LIMITS_HEADING)]
+    pub throttle: Option<ThrottlingMode>,
     /// How long overwritten and deleted items are kept at most, in hours [default: each table's recovery period]
     #[arg(long, value_name = "HOURS", help_heading = LIMITS_HEADING)]
     pub history_hours: Option<u32>,
@@ -163,9 +163,14 @@ impl Args {
             choices.exact_restore_us = i64::from(restore_ms) * 1_000;
             choices.typical_restore_us = i64::from(restore_ms) * 1_000;
         }
+        // On a clock that stands still, a client that sleeps after a throttle would be throttled for ever.
+        let default_throttle = match self.clock {
+            ClockKind::Real => ThrottlingMode::Documented,
+            ClockKind::Manual | ClockKind::Auto => ThrottlingMode::Off,
+        };
         Settings {
             choices,
-            throttling: self.throttle.throttling(),
+            throttling: self.throttle.unwrap_or(default_throttle).throttling(),
         }
     }
 }
@@ -284,9 +289,19 @@ mod tests {
             config.settings,
             Settings {
                 choices: Choices::exact(),
-                throttling: Throttling::Off
+                throttling: Throttling::Documented
             }
         );
+    }
+
+    #[test]
+    fn only_a_clock_that_runs_by_itself_has_rate_limits_by_default() {
+        let throttling = |options: &[&str]| parse(options).unwrap().settings().throttling;
+        assert_eq!(throttling(&["--clock", "manual"]), Throttling::Off);
+        assert_eq!(throttling(&["--clock", "auto"]), Throttling::Off);
+        assert_eq!(throttling(&["--throttle", "off"]), Throttling::Off);
+        let asked_for = ["--clock", "manual", "--throttle", "documented"];
+        assert_eq!(throttling(&asked_for), Throttling::Documented);
     }
 
     #[test]

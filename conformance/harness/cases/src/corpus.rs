@@ -6,6 +6,7 @@
 mod built_in;
 pub mod clause;
 pub mod coverage;
+mod dates;
 pub mod index;
 pub mod links;
 pub mod record;
@@ -34,8 +35,6 @@ pub struct Corpus {
     pub clauses: BTreeMap<String, Clause>,
     /// Observations of the real service, by id.
     pub records: BTreeMap<String, Record>,
-    /// Why the model with typical choices does not answer as a record says, by the record's id.
-    pub not_followed: BTreeMap<String, String>,
     /// Contradictions between records, by id.
     pub conflicts: BTreeMap<String, Conflict>,
     /// The clause groups that are marked as fully covered: each observable clause has a case or a stated exemption.
@@ -77,17 +76,11 @@ struct ClauseFile {
 #[derive(Deserialize)]
 struct RecordFile {
     #[serde(default)]
-    records: Vec<RecordEntry>,
+    records: Vec<Record>,
     #[serde(default)]
     conflicts: Vec<Conflict>,
-}
-
-/// A record as its file has it: the observation, and why the model does not follow it.
-#[derive(Deserialize)]
-struct RecordEntry {
-    #[serde(flatten)]
-    record: Record,
-    not_followed: Option<String>,
+    #[serde(default)]
+    sources: Vec<dates::Observer>,
 }
 
 /// `clauses/index.json`: the groups of clauses that are marked as fully covered by cases.
@@ -126,21 +119,43 @@ impl Corpus {
                 }
             }
         }
+        let mut observers = Vec::new();
         for (path, text) in source.files("records")? {
             let file: RecordFile = parse_json(&path, &text)?;
+            observers.extend(file.sources);
             for conflict in file.conflicts {
                 corpus.conflicts.insert(conflict.id.clone(), conflict);
             }
-            for entry in file.records {
-                let record = entry.record;
-                if let Some(reason) = entry.not_followed {
-                    corpus.not_followed.insert(record.id.clone(), reason);
-                }
+            for record in file.records {
                 corpus.records.insert(record.id.clone(), record);
             }
         }
+        corpus.add_dates(&observers);
         corpus.load_cases(source, is_selected)?;
         Ok(corpus)
+    }
+
+    fn add_dates(&mut self, observers: &[dates::Observer]) {
+        for record in self.records.values_mut().filter(|it| it.date.is_none()) {
+            let source = record.source.as_deref().unwrap_or_default();
+            record.date = dates::of_observers(source, observers).map(str::to_owned);
+        }
+        for clause in self.clauses.values_mut() {
+            let date = dates::of_sources(&clause.sources, observers, &self.records);
+            clause.last_seen = date.map(str::to_owned);
+        }
+    }
+
+    /// When DynamoDB was last seen to follow a clause, by its own sources and by the records that a case cites.
+    pub fn last_seen(&self, clause: &str, records: &[String]) -> Option<&str> {
+        let of_clause = self
+            .clauses
+            .get(clause)
+            .and_then(|it| it.last_seen.as_deref());
+        of_clause.max(dates::of_records(
+            records.iter().map(String::as_str),
+            &self.records,
+        ))
     }
 
     fn load_cases(
@@ -185,7 +200,6 @@ impl Corpus {
             cases: kept.cloned().collect(),
             clauses: self.clauses.clone(),
             records: self.records.clone(),
-            not_followed: self.not_followed.clone(),
             conflicts: self.conflicts.clone(),
             complete: self.complete.clone(),
             unloaded: Vec::new(),

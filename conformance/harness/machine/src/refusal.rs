@@ -11,9 +11,9 @@ mod edits;
 mod obstacle;
 mod table;
 
-use lookback_cases::case::fault::token_field;
 use lookback_cases::program::Action;
 use lookback_client::body::created_table;
+use lookback_client::tokens::token_field;
 pub use obstacle::Obstacle;
 use serde_json::Value;
 pub(crate) use table::{REFUSALS, Refusal};

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::future::{BoxFuture, ready};
 use lookback_client::fault::Shutdown;
 use lookback_client::s3::Buckets;
+use lookback_client::tokens::Tokens;
 use lookback_client::{Description, Identities, RawAnswer, Request, Target, Unreachable};
 use lookback_reference::{
     Buckets as BucketMode, Caller as ModelCaller, Choices, Service, Settings,
@@ -31,6 +32,7 @@ pub struct Model {
     /// Held while exports and imports are being run.
     transfers: Arc<Mutex<()>>,
     local_buckets: LocalBuckets,
+    tokens: Tokens,
 }
 
 struct State {
@@ -67,6 +69,7 @@ impl Model {
                 now_us: START_US,
             })),
             transfers: Arc::default(),
+            tokens: Tokens::numbered(0),
             local_buckets,
         }
     }
@@ -151,7 +154,7 @@ impl Target for Model {
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
             self.run_due_exports_and_imports().await?;
-            let answer = self.answer(request);
+            let answer = self.answer(&self.tokens.fill_in(request));
             // If the request started an export, write its `_started` marker before returning.
             self.run_due_exports_and_imports().await?;
             Ok(answer)

@@ -57,6 +57,7 @@ fn error_of(reply: &Reply) -> ServiceError {
         item: item_of(&reply.body).map(Box::new),
         cancellation_reasons: reasons.collect(),
         clause: None,
+        is_about_types: false,
     }
 }
 

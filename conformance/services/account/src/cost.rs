@@ -74,6 +74,11 @@ impl Estimate {
         self.timetable().add(time, calls);
     }
 
+    /// How long the run takes at most.
+    pub fn duration(&self) -> Duration {
+        self.timetable().duration()
+    }
+
     fn timetable(&self) -> MutexGuard<'_, Timetable> {
         self.0.1.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -72,13 +72,23 @@ impl Timetable {
             cases.iter().map(|it| it.calls).sum(),
         );
     }
+
+    /// With its last batch, and with the start and the end of the run.
+    fn whole(&self) -> Self {
+        let mut whole = self.clone();
+        whole.end_batch(1);
+        whole.add(FRAME.0, FRAME.1);
+        whole
+    }
+
+    pub fn duration(&self) -> Duration {
+        self.whole().time
+    }
 }
 
 impl fmt::Display for Timetable {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut whole = self.clone();
-        whole.end_batch(1);
-        whole.add(FRAME.0, FRAME.1);
+        let whole = self.whole();
         let time = match whole.time.as_millis().div_ceil(60_000) {
             minutes @ ..=120 => format!("{minutes} minutes"),
             minutes @ ..=2_880 => format!("{} hours", minutes.div_ceil(60)),

@@ -19,6 +19,7 @@ use crate::partition::regional_url;
 use crate::recent_calls::RecentCalls;
 use crate::s3::{Buckets, S3Client};
 use crate::sign::Signer;
+use crate::tokens::Tokens;
 use crate::wire::SignedRequest;
 use crate::{Answer, Need, aws_backup, partition};
 use crate::{Caller, Description, Identities, RawAnswer, Request, Target, Unreachable};
@@ -36,6 +37,7 @@ pub struct Endpoint {
     is_search: bool,
     buckets: Option<S3Client>,
     recent_calls: RecentCalls,
+    tokens: Tokens,
 }
 
 impl Endpoint {
@@ -94,6 +96,7 @@ impl Endpoint {
             clock,
             is_search: false,
             recent_calls: RecentCalls::new(),
+            tokens: Tokens::random(),
         })
     }
 
@@ -134,6 +137,7 @@ impl Endpoint {
             is_search: true,
             buckets: None,
             recent_calls: RecentCalls::new(),
+            tokens: Tokens::random(),
         }
     }
 
@@ -189,6 +193,7 @@ impl Endpoint {
             is_search: false,
             buckets,
             recent_calls: RecentCalls::new(),
+            tokens: Tokens::random(),
         }
     }
 
@@ -313,7 +318,7 @@ impl Target for Endpoint {
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        Box::pin(self.send_guarded(request))
+        Box::pin(async move { self.send_guarded(&self.tokens.fill_in(request)).await })
     }
 
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {

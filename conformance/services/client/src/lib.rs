@@ -1,7 +1,8 @@
 //! The client through which Lookback reaches DynamoDB and S3.
 //!
 //! - [`ConnectOptions::connect`] turns a URL into a [`Target`].
-//! - [`Target::call`] sends one [`Request`] exactly as given; [`retry::call`] also retries transient failures.
+//! - [`Target::call`] sends one [`Request`] as given, with the idempotency token that an SDK would add ([`tokens`]);
+//!   [`retry::call`] also retries transient failures.
 //! - [`s3`] reads and writes objects.
 //! - `body` reads the tables and the writes of a request, for the runner and the shrinker alike.
 //! - Every command shares one `ledger` of what its run owns, one `wait`, one pager ([`pagination`]) and one [`retry`] policy.
@@ -42,6 +43,7 @@ mod scripted;
 pub mod sign;
 mod target;
 pub mod time_limit;
+pub mod tokens;
 pub mod transport;
 pub mod trust;
 pub mod wait;

@@ -77,6 +77,9 @@ class Client:
                 return getattr(self.sdk, xform_name(operation))(**request)
             except self.sdk.exceptions.ClientError as error:
                 raise ServiceError(operation, error.response["Error"]["Code"]) from None
+        # An SDK fills this in, and keeps it for its retries.
+        if operation == "ExportTableToPointInTime":
+            request.setdefault("ClientToken", os.urandom(16).hex())
         for _ in range(ATTEMPTS):
             try:
                 result = self.attempt(operation, request)

@@ -1,4 +1,5 @@
-//! With `--choices typical`, the model answers as each record says, unless the record has the field `not_followed`.
+//! With `--choices typical`, the model answers as each record says, unless the record has the field `not_followed` or
+//! `contradicted_by`. A record about a limit needs `--throttle observed` too.
 //!
 //! A record is shown by a case that cites it. But cases tolerate durations, absent fields and the form of files, so a record
 //! about those of a recovery needs a scenario that demands exactly what it says. `all::stand_in::as_recorded` applies the records
@@ -7,6 +8,7 @@
 mod scenarios;
 
 use lookback_cases::case::Case;
+use lookback_cases::corpus::Record;
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
 use lookback_client::Identities;
 use lookback_in_process::model::Model;
@@ -57,7 +59,7 @@ async fn every_record_is_shown_or_has_a_reason() {
     for record in corpus.records.values() {
         let id = record.id.as_str();
         let text = format!("{} {}", record.fact, record.exact.as_deref().unwrap_or(""));
-        let has_reason = corpus.not_followed.contains_key(id);
+        let has_reason = !record.is_followed();
         assert!(!(has_reason && exact.contains(&id)), "{id} is shown");
         if has_reason || exact.contains(&id) || id == CATALOGUE_OF_MESSAGES {
             continue;
@@ -77,15 +79,28 @@ async fn every_record_is_shown_or_has_a_reason() {
     assert!(open.is_empty(), "{open:#?}");
 }
 
-/// The test above has checked each record that this figure counts.
+#[test]
+fn a_contradicted_record_names_another_record() {
+    let records = &lookback_cases::corpus::shared().unwrap().records;
+    for record in records.values() {
+        let is_valid = |other: &String| *other != record.id && records.contains_key(other);
+        assert!(record.contradicted_by.iter().all(is_valid), "{}", record.id);
+    }
+}
+
+/// The first test has checked each record that this figure counts.
 #[test]
 fn the_results_count_the_records() {
     let corpus = lookback_cases::corpus::shared().unwrap();
     let records = corpus.records.keys();
     let checked_count = records.filter(|it| *it != CATALOGUE_OF_MESSAGES).count();
+    let count =
+        |is_counted: fn(&&Record) -> bool| corpus.records.values().filter(is_counted).count();
     let figure = format!(
-        "The model is checked against {checked_count} recorded facts. It does not follow {} of them, in whole or in part.",
-        corpus.not_followed.len()
+        "The model is checked against {checked_count} recorded facts. It does not follow {} of them, in whole or in part. Another {} \
+         are contradicted by a record that it follows.",
+        count(|it| it.not_followed.is_some()),
+        count(|it| it.contradicted_by.is_some())
     );
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/results.md");
     let page = std::fs::read_to_string(path).unwrap();

@@ -108,7 +108,14 @@ async fn run_loads(args: &SoakArgs, gate: &mut SoakGate<'_>) -> Result<u8, Comma
         }
         Ok((format!("a soak with --seed {seed}"), estimate))
     };
-    confirm_cost(&args.aws, args.budget, &args.at.region, cost_estimate).await?;
+    confirm_cost(
+        &args.aws,
+        args.budget,
+        &args.at.region,
+        false,
+        cost_estimate,
+    )
+    .await?;
     let mut worst_status = 0;
     // After the first run, a service that does not start is no error of the command line.
     let mut may_end_early = false;

@@ -4,6 +4,9 @@ use super::condition::{Comparator, Condition, Operand};
 use super::parser::{ErrorClass, Parser};
 use crate::value::AttributeValue;
 
+/// How a message names the type of a path, which may have any (AWS record 23.5 in `corpus/records`).
+const TYPES_OF_A_PATH: &str = "{S,SS,N,NS,B,BS,BOOL,NULL,L,M,HD,DOUBLE,FLOAT,HDS,FS,DOUBLESET,DICT,DECIMAL,INT,DECIMALSET,INTSET}";
+
 /// A parsed function call.
 pub(super) enum Call<'a> {
     Condition(Condition<'a>),
@@ -150,7 +153,7 @@ fn attribute_type<'a>(
             Call::Condition(Condition::Type(operand, descriptor))
         }
         other => {
-            let kind = literal_type(&other).unwrap_or("{NS,SS,L,BS,N,M,B,BOOL,NULL,S}");
+            let kind = literal_type(&other).unwrap_or(TYPES_OF_A_PATH);
             parser.record_wrong_type("attribute_type", kind);
             dummy_call(vec![operand])
         }

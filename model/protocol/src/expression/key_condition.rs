@@ -133,7 +133,7 @@ fn comparison<'a>(
             true,
         ),
         (Operand::Value(_), Operand::Value(_)) => {
-            return Err(invalid_condition("No key attribute specified"));
+            return Err(validation_error("No key attribute specified"));
         }
         _ => (
             key_attribute_name(comparator.text(), left, &[right])?,
@@ -168,9 +168,10 @@ fn key_attribute_name<'a>(
         ));
     }
     let Operand::Path(path) = first else {
-        return Err(invalid_condition(format_args!(
-            "{operator} operator must have the key attribute as its first operand"
-        )));
+        return Err(ServiceError::validation(format!(
+            "Invalid condition in KeyConditionExpression: {operator} operator must have the key attribute as its first operand"
+        ))
+        .citing("ITEM-054"));
     };
     if operands()
         .filter(|operand| matches!(operand, Operand::Path(_)))

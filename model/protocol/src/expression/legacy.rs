@@ -15,6 +15,7 @@ mod write;
 pub use attribute_updates::AttributeUpdates;
 pub use attributes_to_get::attributes_to_get;
 pub use conditions::Conditions;
+pub(crate) use conditions::check_conditional_operator;
 pub use key_conditions::KeyConditions;
 pub use mixing::check_not_mixed;
 pub use write::{LegacyWrite, WriteParameters};

@@ -144,11 +144,7 @@ impl<'a, 'p> Parser<'a, 'p> {
         } else {
             next.end
         };
-        let near = self
-            .text
-            .get(self.previous_start..end)
-            .unwrap_or_default()
-            .trim_end();
+        let near = self.text.get(self.previous_start..end).unwrap_or_default();
         self.kind.validation_error(format_args!(
             "Syntax error; token: \"{token}\", near: \"{near}\""
         ))
@@ -244,7 +240,8 @@ impl<'a, 'p> Parser<'a, 'p> {
                 {
                     return Err(self.syntax_error());
                 }
-                if is_reserved(word) {
+                // The documented list has SIZE, but the name of that function is accepted (AWS record 23.5 in `corpus/records`).
+                if is_reserved(word) && word != "size" {
                     self.record_error(
                         ErrorClass::Reserved,
                         format_args!(

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::error::ServiceError;
 use crate::value::AttributeValue;
+use crate::wire::check_name_length;
 
 /// The maximum length of a placeholder, including `#` or `:` (AWS record 10.17 in `corpus/records`).
 const PLACEHOLDER_BYTES_MAX: usize = 255;
@@ -29,6 +30,8 @@ impl<'a> Placeholders<'a> {
     ) -> Result<Self, ServiceError> {
         check_keys("ExpressionAttributeNames", '#', names)?;
         check_not_empty(names)?;
+        let mut attribute_names = names.into_iter().flat_map(BTreeMap::values);
+        attribute_names.try_for_each(|name| check_name_length(name))?;
         check_keys("ExpressionAttributeValues", ':', values)?;
         Ok(Self {
             names,

@@ -60,6 +60,12 @@ impl<'a> Projection<'a> {
         Self { root }
     }
 
+    /// Whether it reads a part of this attribute, such as `name.x` or `name[0]`.
+    pub fn looks_inside(&self, attribute: &str) -> bool {
+        let mut children = self.root.children.iter();
+        children.any(|(step, tree)| *step == Step::Name(attribute) && !tree.children.is_empty())
+    }
+
     /// The top-level attributes that the projection reads.
     pub fn attributes(&self) -> impl Iterator<Item = &'a str> {
         self.root

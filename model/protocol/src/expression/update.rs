@@ -338,15 +338,14 @@ impl<'a> Parser<'a, '_> {
             AttributeValue::B(_) => "BINARY",
             AttributeValue::M(_) => "MAP",
             AttributeValue::L(_) => "LIST",
-            AttributeValue::Bool(_) => "BOOLEAN",
+            AttributeValue::Bool(_) => "BOOL",
             AttributeValue::Null => "NULL",
         };
         self.record_error(
             ErrorClass::Operands,
             format_args!(
-                // DynamoDB uses this typeSet name for DELETE too (AWS record 13.5 in `corpus/records`).
                 "Incorrect operand type for operator or function; operator: {section}, operand type: {kind}, \
-                 typeSet: ALLOWED_FOR_ADD_OPERAND"
+                 typeSet: ALLOWED_FOR_{section}_OPERAND"
             ),
         );
         Ok(value)

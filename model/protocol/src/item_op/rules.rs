@@ -51,7 +51,9 @@ impl ItemRules {
             self.find_invalid_index_key(item, |_| true)
         {
             return Err(match problem {
-                IndexKeyProblem::Type => index_type_mismatch(index, attribute, value.descriptor()),
+                IndexKeyProblem::Type => {
+                    index_type_mismatch(&index.name, attribute, value.descriptor())
+                }
                 IndexKeyProblem::Empty(kind) => empty_index_key(kind, &index.name, &attribute.name),
                 IndexKeyProblem::Size { bytes_max } => {
                     index_key_too_long(index, attribute, value, bytes_max)
@@ -120,16 +122,12 @@ impl ItemRules {
                     .filter(|action| action.path.root == attribute.name);
                 for action in written {
                     if !action.path.steps.is_empty() {
-                        return Err(ServiceError::validation(format!(
-                            "Key attributes must be scalars; list random access '[]' and map lookup '.' are not \
-                             allowed: IndexKey: {}",
-                            attribute.name
-                        )).citing("ITEM-058"));
+                        return Err(key_is_no_document(&attribute.name).citing("ITEM-058"));
                     }
                     if let Some(kind) = action.change.written_type()
                         && kind != attribute.kind.name()
                     {
-                        return Err(index_type_mismatch(index, attribute, kind));
+                        return Err(index_type_mismatch(&index.name, attribute, kind));
                     }
                 }
             }
@@ -226,16 +224,23 @@ fn index_key_too_long(
     )).citing("ITEM-058")
 }
 
-fn index_type_mismatch(
-    index: &IndexKey,
+/// The error for a path that leads into a key attribute.
+pub fn key_is_no_document(name: &str) -> ServiceError {
+    ServiceError::validation(format!(
+        "Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: Key: {name}"
+    ))
+}
+
+/// The error for a key attribute of an index whose value has the type `actual`.
+pub fn index_type_mismatch(
+    index: &str,
     attribute: &crate::key::KeyAttribute,
     actual: &str,
 ) -> ServiceError {
     ServiceError::invalid_parameter(format_args!(
-        "Type mismatch for Index Key {} Expected: {} Actual: {actual} IndexName: {}",
+        "Type mismatch for Index Key {} Expected: {} Actual: {actual} IndexName: {index}",
         attribute.name,
-        attribute.kind.name(),
-        index.name
+        attribute.kind.name()
     ))
     .citing("ITEM-058")
 }

@@ -11,28 +11,15 @@ use crate::value::{ITEM_SIZE_BYTES_MAX, Item};
 ///
 /// # Errors
 /// A Key that does not match the schema (ITEM-005), an update of a key attribute (ITEM-015), a value of a wrong type
-/// for an index key, an expression with more bytes than an item may have (ITEM-006).
+/// for an index key.
 pub fn admit(rules: &ItemRules, key: &Item, update: &Update<'_>) -> Result<Key, ServiceError> {
-    let encoded = validate_keys(rules, key, update)?;
-    check_expression_size(update)?;
-    Ok(encoded)
-}
-
-/// The first step of [`admit`]. In a transaction, its errors become cancellation reasons.
-///
-/// # Errors
-/// The key does not match the schema, or the update changes it or writes a wrong type to an index key.
-pub fn validate_keys(
-    rules: &ItemRules,
-    key: &Item,
-    update: &Update<'_>,
-) -> Result<Key, ServiceError> {
     let encoded = rules.key.key_of_argument(key)?;
     rules.validate_update(update)?;
     Ok(encoded)
 }
 
-/// The second step of [`admit`]. In a transaction, its error rejects the whole request (AWS record 15.7 in `corpus/records`).
+/// Rejects a whole transaction for an expression that is larger than an item (AWS record 15.7 in `corpus/records`).
+/// UpdateItem limits only the item that results (record 24.1).
 ///
 /// # Errors
 /// The expression exceeds the item size limit (ITEM-006).

@@ -1,4 +1,4 @@
-//! The size that DynamoDB attributes to an update expression, separately from the resulting item (ITEM-006).
+//! The size that DynamoDB attributes to an update expression of a transaction, separately from the resulting item (ITEM-006).
 //!
 //! The constants were measured at the 409,600-byte limit (AWS records 13.14 and 13.15 in `corpus/records`). The costs
 //! of nested functions and list indexes are inferred.

@@ -156,6 +156,22 @@ impl<'a> KeyAttributes<'a> {
     }
 }
 
+/// Rejects a value that is too long for a hash key.
+pub(crate) fn check_hash_size(value: &AttributeValue) -> Result<(), ServiceError> {
+    match value.size_bytes() > HASH_KEY_BYTES_MAX {
+        true => Err(Flaw::LongHash.into_error()),
+        false => Ok(()),
+    }
+}
+
+/// Rejects a value that is too long for a range key.
+pub(crate) fn check_range_size(value: &AttributeValue) -> Result<(), ServiceError> {
+    match value.size_bytes() > RANGE_KEY_BYTES_MAX {
+        true => Err(Flaw::LongRange.into_error()),
+        false => Ok(()),
+    }
+}
+
 /// Most encoded keys fit into a buffer of this size.
 const USUAL_KEY_BYTES: usize = 128;
 

@@ -51,7 +51,12 @@ impl KeySchema {
     pub fn key_of_item(&self, item: &Item) -> Result<Key, ServiceError> {
         for attribute in self.attributes() {
             let name = &attribute.name;
-            let Some(value) = item.get(name) else {
+            // If the hash key is missing, DynamoDB compares the type of the range key with its own (AWS record 23.6).
+            let misplaced = || self.range.as_ref().and_then(|range| item.get(&range.name));
+            let value = item
+                .get(name)
+                .or_else(|| misplaced().filter(|it| !attribute.kind.accepts(it)));
+            let Some(value) = value else {
                 return Err(ServiceError::invalid_parameter(format_args!(
                     "Missing the key {name} in the item"
                 ))

@@ -30,6 +30,29 @@ impl Number {
         out.push(mask);
     }
 
+    /// The bytes that DynamoDB hashes to place an item (AWS record 23.7 in `corpus/records`): a byte for the power of 100,
+    /// then one for each pair of digits on either side of the point. The form of negative numbers is not recorded.
+    pub fn hashed_bytes(&self) -> Vec<u8> {
+        if self.is_zero() {
+            return vec![0x80];
+        }
+        let mut buffer = [0; SIGNIFICANT_DIGITS_MAX as usize];
+        let digits = self.digits(&mut buffer).bytes().map(|it| it - b'0');
+        let padding = (self.magnitude() % 2 == 0).then_some(0);
+        let digits = Vec::from_iter(padding.into_iter().chain(digits));
+        let digit = |pair: &[u8], index: usize| pair.get(index).copied().unwrap_or_default();
+        let pairs = digits.chunks(2).map(|it| 10 * digit(it, 0) + digit(it, 1));
+        let power = u8::try_from(193 + self.magnitude().div_euclid(2)).unwrap_or_default();
+        match self.negative {
+            false => [power].into_iter().chain(pairs.map(|it| it + 1)).collect(),
+            true => [!power]
+                .into_iter()
+                .chain(pairs.map(|it| 101 - it))
+                .chain([102])
+                .collect(),
+        }
+    }
+
     /// Reads an ordered encoding from the front: the number, and how many bytes it took. `None` for bytes
     /// that are not a valid encoding.
     pub fn decode_ordered(bytes: &[u8]) -> Option<(Number, usize)> {

@@ -72,6 +72,9 @@ pub(super) fn parse(text: &str) -> Result<Number, NumberError> {
     if !any_digit {
         return Err(not_numeric());
     }
+    if digits.too_many {
+        return Err(NumberError::TooManyDigits);
+    }
     // The exponent is checked even for zero (AWS record 13.12 in `corpus/records`).
     let magnitude = exponent
         .saturating_sub(digits.fraction)
@@ -84,9 +87,6 @@ pub(super) fn parse(text: &str) -> Result<Number, NumberError> {
     }
     if digits.significant == 0 {
         return Ok(Number::ZERO);
-    }
-    if digits.too_many {
-        return Err(NumberError::TooManyDigits);
     }
     Number::normalised(
         negative,

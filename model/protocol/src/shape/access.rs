@@ -8,9 +8,9 @@ use serde::de::{
 };
 
 use super::check::{CheckedSeed, Context};
-use super::constraint::{self, Constraint};
+use super::constraint::Constraint;
 use super::model::{Member, Shape};
-use super::report::Path;
+use super::violation::Path;
 
 /// All kinds of map in one type, so that the large request visitors are monomorphised only once.
 pub(super) enum Map<'c, A> {
@@ -50,6 +50,7 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, A> {
                     shape: entries.value,
                     path: Path::Entry(&entries.context.path, &entries.name),
                     required: true,
+                    is_nested: false,
                     log: entries.context.log,
                 };
                 (&mut entries.inner, context)
@@ -104,6 +105,7 @@ fn member_context<'c>(context: &'c Context<'c>, member: &'static Member) -> Cont
         shape: &member.shape,
         path: Path::Member(&context.path, member),
         required: member.required,
+        is_nested: false,
         log: context.log,
     }
 }
@@ -184,6 +186,7 @@ impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Elements<'_, A> {
             shape: self.element,
             path: Path::Element(&self.context.path, *self.count),
             required: true,
+            is_nested: false,
             log: self.context.log,
         };
         let element = self
@@ -203,7 +206,6 @@ pub(super) struct Entries<'c, A> {
     count: &'c mut usize,
     /// The key of the current entry.
     name: String,
-    is_bad_name_reported: bool,
 }
 
 impl<'c, A> Entries<'c, A> {
@@ -221,19 +223,6 @@ impl<'c, A> Entries<'c, A> {
             context,
             count,
             name: String::new(),
-            is_bad_name_reported: false,
-        }
-    }
-
-    /// Invalid names are reported once, at the path of the map.
-    fn check_name(&mut self) {
-        let shape = self.key.plain_name_shape(&self.name).unwrap_or(self.key);
-        let is_invalid = constraint::string_violations(shape, &self.name)
-            .next()
-            .is_some();
-        if is_invalid && !self.is_bad_name_reported {
-            self.is_bad_name_reported = true;
-            self.context.record_violation(Constraint::MapKeys(shape));
         }
     }
 }
@@ -248,7 +237,12 @@ impl<'de, A: MapAccess<'de>> Entries<'_, A> {
         };
         self.name = name;
         *self.count += 1;
-        self.check_name();
+        let context = Context {
+            shape: self.key,
+            path: Path::Key(&self.context.path, &self.name),
+            ..*self.context
+        };
+        context.check_text(&self.name);
         seed.deserialize(self.name.as_str().into_deserializer())
             .map(Some)
     }

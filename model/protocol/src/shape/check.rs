@@ -9,7 +9,7 @@ use super::access::{Elements, EmptyAccess, Entries, Map, StructureMembers};
 use super::constraint::{self, Constraint};
 use super::mismatch::{Expected, JsonType, mismatch, parse_boolean};
 use super::model::{Bounds, Kind, Shape};
-use super::report::{Path, ViolationLog};
+use super::violation::{Path, ViolationLog};
 
 /// The current path and the shape expected there.
 #[derive(Clone, Copy)]
@@ -18,25 +18,32 @@ pub(super) struct Context<'c> {
     pub(super) path: Path<'c>,
     /// Whether null is a violation here.
     pub(super) required: bool,
+    /// Whether the value is a part of the attribute value at `path`.
+    pub(super) is_nested: bool,
     pub(super) log: &'c ViolationLog,
 }
 
 impl Context<'_> {
     pub(super) fn record_violation(&self, constraint: Constraint) {
-        match (&self.path, &self.shape.kind) {
-            // A violation by a list inside a map is reported at the map (AWS record 15.2 in `corpus/records`).
-            (Path::Entry(map @ Path::Member(_, member), _), Kind::List { .. }) => {
-                let constraint = Constraint::MapValue(self.shape);
-                self.log.record_violation(map, &member.shape, constraint);
-            }
-            _ => self
-                .log
-                .record_violation(&self.path, self.shape, constraint),
-        }
+        self.log
+            .record_violation(&self.path, self.shape, constraint);
     }
 
     fn record_violations(&self, constraints: impl Iterator<Item = Constraint>) {
         constraints.for_each(|constraint| self.record_violation(constraint));
+    }
+
+    pub(super) fn check_text(&self, text: &str) {
+        self.record_violations(constraint::string_violations(self.shape, text));
+        if let Some(shape) = self.shape.plain_name_shape(text) {
+            Self { shape, ..*self }.check_text(text);
+        }
+    }
+
+    /// Whether `wire::value` words a wrong type here. It does unless the attribute value is itself a member of a structure.
+    fn is_inside_item(&self) -> bool {
+        !matches!(self.path, Path::Member(_, member) if matches!(member.shape.kind, Kind::AttributeValue))
+            || self.is_nested
     }
 
     fn expected(&self) -> Expected {
@@ -51,7 +58,7 @@ impl Context<'_> {
             // The error message differs between a member of a structure and an entry of a list or map.
             Kind::Structure(_) | Kind::Map { .. } | Kind::AttributeValue => match self.path {
                 Path::Root | Path::Member(..) => Expected::Field,
-                Path::Element(..) | Path::Entry(..) => Expected::Entry,
+                Path::Element(..) | Path::Entry(..) | Path::Key(..) => Expected::Entry,
             },
         }
     }
@@ -72,6 +79,7 @@ impl<'c, D> Checked<'c, D> {
                 shape,
                 path: Path::Root,
                 required: false,
+                is_nested: false,
                 log,
             },
         }
@@ -134,19 +142,6 @@ impl<V> CheckingVisitor<'_, V> {
     fn type_error<T, E: serde::de::Error>(&self, found: JsonType) -> Result<T, E> {
         Err(E::custom(mismatch(found, self.context.expected())))
     }
-
-    fn check_text(&self, text: &str) {
-        let context = &self.context;
-        context.record_violations(constraint::string_violations(context.shape, text));
-        if let Some(name_shape) = context.shape.plain_name_shape(text) {
-            let violations = constraint::string_violations(name_shape, text);
-            violations.for_each(|constraint| {
-                context
-                    .log
-                    .record_violation(&context.path, name_shape, constraint)
-            });
-        }
-    }
 }
 
 impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
@@ -158,7 +153,8 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
 
     fn visit_bool<E: serde::de::Error>(self, value: bool) -> Result<V::Value, E> {
         match self.context.shape.kind {
-            Kind::Boolean | Kind::AttributeValue => self.visitor.visit_bool(value),
+            Kind::Boolean => self.visitor.visit_bool(value),
+            Kind::AttributeValue if self.context.is_inside_item() => self.visitor.visit_bool(value),
             _ => self.type_error(value.into()),
         }
     }
@@ -176,14 +172,16 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
                     .record_violations(constraint::range_violations(bounds, value));
                 self.visitor.visit_i64(value)
             }
-            Kind::Double | Kind::Timestamp | Kind::AttributeValue => self.visitor.visit_i64(value),
+            Kind::Double | Kind::Timestamp => self.visitor.visit_i64(value),
+            Kind::AttributeValue if self.context.is_inside_item() => self.visitor.visit_i64(value),
             _ => self.type_error(JsonType::Integral),
         }
     }
 
     fn visit_u64<E: serde::de::Error>(self, value: u64) -> Result<V::Value, E> {
         match self.context.shape.kind {
-            Kind::Double | Kind::Timestamp | Kind::AttributeValue => self.visitor.visit_u64(value),
+            Kind::Double | Kind::Timestamp => self.visitor.visit_u64(value),
+            Kind::AttributeValue if self.context.is_inside_item() => self.visitor.visit_u64(value),
             _ => self.visit_i64(i64::try_from(value).unwrap_or(i64::MAX)),
         }
     }
@@ -192,7 +190,8 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
     /// saturates.
     fn visit_f64<E: serde::de::Error>(self, value: f64) -> Result<V::Value, E> {
         match self.context.shape.kind {
-            Kind::Double | Kind::Timestamp | Kind::AttributeValue => self.visitor.visit_f64(value),
+            Kind::Double | Kind::Timestamp => self.visitor.visit_f64(value),
+            Kind::AttributeValue if self.context.is_inside_item() => self.visitor.visit_f64(value),
             Kind::Integer(_) | Kind::Long(_) => self.visit_i64(value as i64),
             _ => self.type_error(JsonType::Decimal),
         }
@@ -200,9 +199,9 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
 
     fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<V::Value, E> {
         match self.context.shape.kind {
-            Kind::AttributeValue => self.visitor.visit_str(text),
+            Kind::AttributeValue if self.context.is_inside_item() => self.visitor.visit_str(text),
             Kind::String { .. } => {
-                self.check_text(text);
+                self.context.check_text(text);
                 self.visitor.visit_str(text)
             }
             Kind::Boolean => match parse_boolean(text) {
@@ -274,9 +273,13 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
                 };
                 self.visitor.visit_map(Map::Unconstrained(inner, context))
             }
-            Kind::AttributeValue => self
-                .visitor
-                .visit_map(Map::Unconstrained(inner, self.context)),
+            Kind::AttributeValue => {
+                let context = Context {
+                    is_nested: true,
+                    ..self.context
+                };
+                self.visitor.visit_map(Map::Unconstrained(inner, context))
+            }
             Kind::Map { key, value, length } => {
                 let mut count = 0;
                 let entries = Entries::new(inner, key, value, &self.context, &mut count);

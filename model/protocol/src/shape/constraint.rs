@@ -18,14 +18,19 @@ pub(super) enum Constraint {
     MapKeys(&'static Shape),
     /// A list inside a map violates this shape.
     MapValue(&'static Shape),
+    /// A text inside a list violates this shape.
+    ListMembers(&'static Shape),
     /// A transaction item has no action.
     MissingAction,
 }
 
 impl Constraint {
-    /// Whether it is reported at most once per request.
-    pub(super) fn is_reported_once(self) -> bool {
-        matches!(self, Self::MapValue(_) | Self::MissingAction)
+    /// Whether both are the same constraint on the keys, the values or the elements of a collection.
+    pub(super) fn is_of_parts_like(self, other: Self) -> bool {
+        matches!(
+            self,
+            Self::MapKeys(_) | Self::MapValue(_) | Self::ListMembers(_)
+        ) && std::mem::discriminant(&self) == std::mem::discriminant(&other)
     }
 }
 
@@ -56,18 +61,18 @@ impl fmt::Display for Constraint {
                     values.join(", ")
                 )
             }
-            Self::MapKeys(shape) | Self::MapValue(shape) => {
+            Self::MapKeys(shape) | Self::MapValue(shape) | Self::ListMembers(shape) => {
                 let descriptions: Vec<String> = declared_constraints(shape)
                     .map(|constraint| constraint.to_string())
                     .collect();
-                let keys_or_value = if matches!(self, Self::MapKeys(_)) {
-                    "keys"
-                } else {
-                    "value"
+                let subject = match self {
+                    Self::MapKeys(_) => "Map keys",
+                    Self::MapValue(_) => "Map value",
+                    _ => "Member",
                 };
                 write!(
                     f,
-                    "Map {keys_or_value} must satisfy constraint: [{}]",
+                    "{subject} must satisfy constraint: [{}]",
                     descriptions.join(", ")
                 )
             }

@@ -36,9 +36,6 @@ pub(super) struct ShapeRow {
     /// reported alone, with a special message.
     #[serde(default)]
     pub members: OrderedMap<String>,
-    /// The members that are serialized before all others, in this order.
-    #[serde(default)]
-    pub written_first: Vec<String>,
     /// The element shape of a list.
     pub member: Option<String>,
     pub key: Option<String>,
@@ -50,9 +47,8 @@ pub(super) struct ShapeRow {
     pub values: Vec<String>,
     /// For a string that may be a name or an ARN, the shape that a plain name must also satisfy.
     pub bare: Option<String>,
-    /// A prefix for the validation messages of this request.
-    #[serde(default)]
-    pub preface: String,
+    /// The member of this request that an SDK fills in with a new idempotency token if its caller gives none.
+    pub token: Option<String>,
 }
 
 /// The entries of a JSON object in file order.

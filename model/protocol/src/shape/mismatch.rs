@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::error::ServiceError;
+use crate::error::{ErrorCode, ServiceError};
 
 /// The JSON type found in the body.
 #[derive(Clone, Copy, Debug)]
@@ -95,12 +95,12 @@ pub(crate) fn parse_boolean(text: &str) -> Option<bool> {
     }
 }
 
-/// Converts a serde_json error to a SerializationException. The position is kept only for malformed JSON. A null in a
-/// set becomes a ValidationException.
+/// Converts a serde_json error to a SerializationException. For malformed JSON it has no message (record 23.3). A null
+/// in a set becomes a ValidationException.
 pub(crate) fn serialization_error(error: serde_json::Error) -> ServiceError {
     let text = error.to_string();
     if !error.is_data() {
-        return ServiceError::serialization(format!("Malformed JSON: {text}"));
+        return ServiceError::without_message(ErrorCode::SerializationException);
     }
     let position = format!(" at line {} column {}", error.line(), error.column());
     let text = text.strip_suffix(&position).unwrap_or(&text);

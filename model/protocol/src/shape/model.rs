@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::file::{ApiFile, OrderedMap};
+use crate::java;
 
 /// Operations and shapes of the API.
 #[derive(Debug)]
@@ -30,14 +31,14 @@ pub struct Shape {
     pub name: String,
     /// Type and constraints.
     pub kind: Kind,
-    /// A prefix for validation messages, usually empty.
-    pub(super) preface: String,
+    /// The member of this request that an SDK fills in with a new idempotency token if its caller gives none.
+    pub token: Option<String>,
 }
 
 /// The type of a shape with its constraints.
 #[derive(Debug)]
 pub enum Kind {
-    /// Named members, in the order in which the service checks them.
+    /// Named members, in the order of the API model.
     Structure(Vec<Member>),
     /// Elements of one shape.
     List {
@@ -101,6 +102,8 @@ pub struct Member {
     pub shape: Arc<Shape>,
     /// The member's index in its structure.
     pub(super) position: usize,
+    /// Its place in the order of a Java hash table of the structure's members, in which violations are listed.
+    pub(super) hashed_position: usize,
     /// Whether its absence has a special message that replaces all other violations.
     pub(super) reported_alone: bool,
 }
@@ -244,7 +247,7 @@ impl ApiFile {
         let shape = Arc::new(Shape {
             name: name.to_owned(),
             kind,
-            preface: row.preface.clone(),
+            token: row.token.clone(),
         });
         resolved.insert(name.to_owned(), Arc::clone(&shape));
         Ok(shape)
@@ -255,6 +258,7 @@ impl ApiFile {
         members: &OrderedMap<String>,
         resolved: &mut BTreeMap<String, Arc<Shape>>,
     ) -> Result<Vec<Member>, String> {
+        let bucket_count = java::bucket_count(members.0.len(), java::BUCKETS_DEFAULT);
         let members = members.0.iter().enumerate();
         let members = members.map(|(position, (name, shape_reference))| {
             let shape = shape_reference.trim_end_matches('!');
@@ -264,6 +268,7 @@ impl ApiFile {
                 required: shape_reference.ends_with('!'),
                 shape: self.resolve(shape, resolved)?,
                 position,
+                hashed_position: java::bucket(&lower_camel(name), bucket_count),
                 // The suffix `!` marks a required member, and `!!` one whose absence is reported alone.
                 reported_alone: shape_reference.ends_with("!!"),
             })

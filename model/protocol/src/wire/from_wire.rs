@@ -27,7 +27,28 @@ pub fn item_from_wire(item: WireItem) -> Result<Item, ServiceError> {
 pub fn values_from_wire(
     values: Option<WireItem>,
 ) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
-    let validate = |(name, value): (String, WireValue)| Ok((name, value.into_value()?));
+    convert_placeholders(values, 1)
+}
+
+/// Validates the ExpressionAttributeValues of UpdateItem, which may have one level more than an item can store (AWS
+/// record 24.2 in `corpus/records`).
+pub fn update_values_from_wire(
+    values: Option<WireItem>,
+) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
+    convert_placeholders(values, 0)
+}
+
+fn convert_placeholders(
+    values: Option<WireItem>,
+    level: usize,
+) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
+    let validate = |(name, value): (String, WireValue)| match convert_value(value, level) {
+        Ok(value) => Ok((name, value)),
+        Err(error) => Err(error.locating_types(
+            "ExpressionAttributeValues contains invalid value: ",
+            &format!(" for key {name}"),
+        )),
+    };
     let values = values.map(|values| values.into_iter().map(validate).collect());
     values.transpose()
 }
@@ -59,6 +80,11 @@ pub(crate) fn check_name(name: &str) -> Result<(), ServiceError> {
     if name.is_empty() {
         return Err(ServiceError::validation("Empty attribute name").citing("ITEM-057"));
     }
+    check_name_length(name)
+}
+
+/// Like [`check_name`], where a name may be empty.
+pub(crate) fn check_name_length(name: &str) -> Result<(), ServiceError> {
     if name.len() > NAME_BYTES_MAX {
         return Err(ServiceError::validation(
             "Attribute name is too large, must be less than 65536 bytes",
@@ -95,18 +121,19 @@ fn convert_value(wire: WireValue, level: usize) -> Result<AttributeValue, Servic
             )
             .citing("ITEM-001"));
         }
-        WireValue::Empty => {
-            return Err(ServiceError::validation(
-                "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes",
-            ).citing("ITEM-001"));
-        }
-        WireValue::Several => {
-            return Err(ServiceError::validation(
-                "Supplied AttributeValue has more than one datatypes set, must contain exactly one of the \
-                 supported datatypes",
-            ).citing("ITEM-001"));
-        }
+        WireValue::Empty => return Err(types_error("is empty")),
+        WireValue::Several => return Err(types_error("has more than one datatypes set")),
     })
+}
+
+fn types_error(problem: &str) -> ServiceError {
+    let text = format!(
+        "Supplied AttributeValue {problem}, must contain exactly one of the supported datatypes"
+    );
+    ServiceError {
+        is_about_types: true,
+        ..ServiceError::validation(text).citing("ITEM-001")
+    }
 }
 
 fn string_set(list: Vec<String>) -> Result<BTreeSet<String>, ServiceError> {
@@ -115,15 +142,25 @@ fn string_set(list: Vec<String>) -> Result<BTreeSet<String>, ServiceError> {
             ServiceError::invalid_parameter("An string set  may not be empty").citing("ITEM-008"),
         );
     }
-    let distinct: BTreeSet<&String> = list.iter().collect();
-    if distinct.len() < list.len() {
-        return Err(ServiceError::invalid_parameter(format_args!(
+    distinct_members(list).map_err(|reported| {
+        ServiceError::invalid_parameter(format_args!(
             "Input collection [{}] contains duplicates.",
-            join_quoted(&list, ", ")
+            join_quoted(&reported, ", ")
         ))
-        .citing("ITEM-008"));
+        .citing("ITEM-008")
+    })
+}
+
+/// The members of a set. If one is repeated, the error has what the message lists: the earlier members in sorted order,
+/// then the duplicate (AWS records 13.35 and 23.4 in `corpus/records`).
+fn distinct_members<T: Ord>(list: Vec<T>) -> Result<BTreeSet<T>, Vec<T>> {
+    let mut distinct = BTreeSet::new();
+    for member in list {
+        if let Some(duplicate) = distinct.replace(member) {
+            return Err(distinct.into_iter().chain([duplicate]).collect());
+        }
     }
-    Ok(list.into_iter().collect())
+    Ok(distinct)
 }
 
 fn number_set(list: &[String]) -> Result<BTreeSet<Number>, ServiceError> {
@@ -149,22 +186,14 @@ fn binary_set(list: Vec<Vec<u8>>) -> Result<BTreeSet<Vec<u8>>, ServiceError> {
             ServiceError::invalid_parameter("Binary sets should not be empty").citing("ITEM-008"),
         );
     }
-    let mut distinct = BTreeSet::new();
-    for bytes in list {
-        if distinct.contains(&bytes) {
-            // The message lists the earlier members in sorted order, then the duplicate (AWS record 13.35 in
-            // `corpus/records`).
-            let reported = distinct.iter().chain([&bytes]);
-            let texts: Vec<String> = reported.map(|bytes| STANDARD.encode(bytes)).collect();
-            return Err(ServiceError::invalid_parameter(format_args!(
-                "Input collection [{}]of type BS contains duplicates.",
-                join_quoted(&texts, ",")
-            ))
-            .citing("ITEM-008"));
-        }
-        distinct.insert(bytes);
-    }
-    Ok(distinct)
+    distinct_members(list).map_err(|reported| {
+        let texts: Vec<String> = reported.iter().map(|it| STANDARD.encode(it)).collect();
+        ServiceError::invalid_parameter(format_args!(
+            "Input collection [{}]of type BS contains duplicates.",
+            join_quoted(&texts, ",")
+        ))
+        .citing("ITEM-008")
+    })
 }
 
 fn join_quoted(texts: &[String], separator: &str) -> String {

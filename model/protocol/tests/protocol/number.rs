@@ -100,10 +100,11 @@ fn rejects_what_is_out_of_range() {
         "10e125",
         "1e9223372036854775807",
         "0e126",
-        "123456789012345678901234567890123456789e125",
     ] {
         assert_eq!(Number::parse(text), Err(NumberError::Overflow), "{text}");
     }
+    let both = "123456789012345678901234567890123456789e125";
+    assert_eq!(Number::parse(both), Err(NumberError::TooManyDigits));
     for text in ["1e-131", "-0.1e-130", "1e-9223372036854775808", "0E-131"] {
         assert_eq!(Number::parse(text), Err(NumberError::Underflow), "{text}");
     }

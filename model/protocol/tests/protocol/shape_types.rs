@@ -170,7 +170,8 @@ fn extreme_nesting_does_not_overflow_the_stack() {
     Request::parse(Operation::DescribeTable, unknown.as_bytes()).unwrap();
     let value = format!("{}{}", r#"{"L":["#.repeat(50_000), "]}".repeat(50_000));
     let deep = format!(r#"{{"TableName":"music","Item":{{"a":{value}}}}}"#);
-    assert!(error_message(Operation::PutItem, &deep).contains("recursion limit"));
+    let error = Request::parse(Operation::PutItem, deep.as_bytes()).unwrap_err();
+    assert_eq!(error.code, ErrorCode::SerializationException);
 }
 
 #[test]

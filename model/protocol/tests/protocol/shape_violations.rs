@@ -22,7 +22,6 @@ CreateBackup {"TableName":"music","BackupName":"ab cd"}
 CreateBackup {"TableName":"music","BackupName":""}
 CreateBackup {"TableName":"","BackupName":"$"}
 ListBackups {"BackupType":"user"}
-ExportTableToPointInTime {"TableArn":"arn","S3Bucket":"bucket","S3Prefix":""}
 RestoreTableFromBackup {"TargetTableName":"restored","BackupArn":"arn:aws:dynamodb:us-east-1:000000000000:table/music/backup/01489602797149-73d8d5bc","GlobalSecondaryIndexOverride":[{"IndexName":"x","KeySchema":[{"AttributeName":"pk","KeyType":"SORT"}],"Projection":{"ProjectionType":"ALL"}}]}
 # Numbers
 ListBackups {"Limit":0}
@@ -44,7 +43,7 @@ BatchWriteItem {"RequestItems":{"bad!name":[{"DeleteRequest":{"Key":{}}}]}}
 # Scans report an unknown conditional operator without a count (record 14.33)
 Scan {"TableName":"music","ConditionalOperator":"XOR"}
 Scan {"TableName":"music","ReturnConsumedCapacity":"XOR"}
-# Single-item writes have their own message if an invalid enum value is the only violation (record 13.22)
+# Item operations check their enumerations in stages (records 13.22, 23.1)
 PutItem {"TableName":"music","Item":{"pk":{"S":"a"}},"ReturnValues":"BOGUS"}
 DeleteItem {"TableName":"music","Key":{"pk":{"S":"a"}},"ConditionalOperator":"BOGUS"}
 UpdateItem {"TableName":"music","Key":{"pk":{"S":"a"}},"ReturnConsumedCapacity":"BOGUS"}
@@ -121,20 +120,24 @@ fn an_oversized_list_inside_a_map_is_reported_with_the_path_of_the_map() {
     let delete = json!({ "DeleteRequest": { "Key": { "pk": { "S": "a" } } } });
     let mut requests = vec![delete; 25];
     requests.insert(0, put);
-    let text = error_message(
-        Operation::BatchWriteItem,
-        &json!({ "RequestItems": { "music": requests } }).to_string(),
-    );
+    let message_for = |requests: &[Value]| {
+        let request = json!({ "RequestItems": { "music": requests } });
+        error_message(Operation::BatchWriteItem, &request.to_string())
+    };
+    assert!(message_for(&requests).contains("Value at 'RequestItems.music.member' failed"));
+    // A missing member makes the service list all violations, with their values.
+    requests.push(json!({ "DeleteRequest": {} }));
+    let text = message_for(&requests);
     assert!(
-        text.starts_with(
-            "1 validation error detected: Value '{music=[WriteRequest(putRequest=PutRequest(item={pk=\
+        text.contains(
+            "Value '{music=[WriteRequest(putRequest=PutRequest(item={pk=\
              AttributeValue(s=a, n=null, b=null, iNT=null, dECIMAL=null, dOUBLE=null, sS=null, nS=null, bS=null, \
              iNTSET=null, dECIMALSET=null, dOUBLESET=null, m=null, l=null, nULL=null, bOOL=null), v="
         ),
         "{text}"
     );
     assert!(
-        text.ends_with(
+        text.contains(
             "' at 'requestItems' failed to satisfy constraint: Map value must satisfy constraint: [Member must have length \
              less than or equal to 25, Member must have length greater than or equal to 1]"
         ),

@@ -64,19 +64,14 @@ fn a_cancelled_transaction_reports_a_reason_for_each_member() {
 }
 
 #[test]
-fn the_error_count_is_added_once_and_never_to_datatype_errors() {
-    let with_count_added_twice = |text: &str| {
-        ServiceError::validation(text)
-            .with_error_count()
-            .with_error_count()
-            .message
-            .unwrap()
+fn the_error_count_is_never_added_to_datatype_errors() {
+    let counted = |is_about_types| {
+        let error = ServiceError {
+            is_about_types,
+            ..ServiceError::validation("Empty")
+        };
+        error.with_error_count().message.unwrap()
     };
-    assert_eq!(
-        with_count_added_twice("Empty"),
-        "1 validation error detected: Empty"
-    );
-    let datatype_message =
-        "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes";
-    assert_eq!(with_count_added_twice(datatype_message), datatype_message);
+    assert_eq!(counted(false), "1 validation error detected: Empty");
+    assert_eq!(counted(true), "Empty");
 }

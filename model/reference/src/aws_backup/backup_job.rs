@@ -14,7 +14,6 @@ use super::job::{Ending, LISTED_US, Run};
 use super::lifecycle::Lifecycle;
 use super::page::Page;
 use super::point::{self, Origin, point_arn};
-use super::policy::denies_job;
 use super::registry::{Creation, Entry};
 use super::tags::{self, Tags};
 use super::vault::{self, vault_arn};
@@ -164,17 +163,6 @@ pub(super) fn accept<'s>(
     let start_by_us = call.now_us + window_us;
     if start_us > start_by_us {
         run.fail(start_by_us.min(complete_by_us), Ending::Expired);
-    } else if denies_job(
-        &mut service.aws_backup,
-        call.caller,
-        &terms.vault,
-        "backup:StartBackupJob",
-    ) {
-        let message = format!(
-            "The policy of the vault {} denies backup:StartBackupJob",
-            terms.vault
-        );
-        run.fail(start_us, Ending::denied(message));
     } else if let Some(ending) =
         lock.and_then(|it| it.rejection("Backup", terms.lifecycle, &terms.vault))
     {

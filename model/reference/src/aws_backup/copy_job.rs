@@ -10,7 +10,6 @@ use super::job::{Ending, LISTED_US, Run};
 use super::lifecycle::Lifecycle;
 use super::page::Page;
 use super::point::{self, Origin, point_arn};
-use super::policy::denies_job;
 use super::registry::{Creation, Entry};
 use super::vault::{checked_name, vault_arn};
 use super::{AwsBackup, Reply, SCHEDULED_COPY, joined, time};
@@ -181,13 +180,6 @@ impl CopyJob {
             resources: &[source_arn, &self.source_arn],
         };
         let source_name = source_arn.rsplit(':').next().unwrap_or_default();
-        // A plan starts its copies without a call that could have been denied.
-        let start = "backup:StartCopyJob";
-        if self.backup_job_id.is_some() && denies_job(state, caller, source_name, start) {
-            return Some(format!(
-                "the policy of the vault {source_arn} denies {start}"
-            ));
-        }
         let source = state.of(caller).vaults.get(source_name);
         if source
             .and_then(|it| it.policy.as_ref())

@@ -2,12 +2,11 @@
 
 use serde_json::json;
 
+use super::Reply;
 use super::error::Error;
 use super::input::Input;
 use super::vault::{named, vault_arn};
-use super::{AwsBackup, Reply};
 use crate::access_policy::{Access, AccessPolicy};
-use crate::caller::Caller;
 use crate::service::{Call, Service};
 
 /// Rejects a call that names a vault or one of its points, if the vault's policy denies it.
@@ -47,20 +46,6 @@ pub(super) fn authorize(
         )),
         false => Ok(()),
     }
-}
-
-/// Whether the policy of a vault denies its owner the call by which a plan would start a job.
-pub(super) fn denies_job(state: &mut AwsBackup, owner: &Caller, vault: &str, action: &str) -> bool {
-    let access = Access {
-        account: &owner.account,
-        role: None,
-        action,
-        resources: &[&vault_arn(owner, vault)],
-    };
-    let vault = state.of(owner).vaults.get(vault);
-    vault
-        .and_then(|it| it.policy.as_ref())
-        .is_some_and(|it| it.denies(&access))
 }
 
 pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {

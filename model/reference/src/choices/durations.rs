@@ -23,13 +23,14 @@ pub(crate) struct ImportTimes {
 impl Choices {
     /// The time from CreateTable to ACTIVE: about 1 to 10 s on the live service (TABLE-001, record 21.5), and up to 22 s
     /// with indexes (record 20.13).
-    pub(crate) fn table_creation_us(&self, serial: u64) -> i64 {
+    pub(crate) fn table_creation_us(&self, serial: u64, has_indexes: bool) -> i64 {
+        let indexes_us = if has_indexes { 13 * SECOND_US } else { 0 };
         let longest_s = if self.takes_longest { 22 } else { 8 };
         self.choose(
             "create",
             serial,
             50 * MILLISECOND_US,
-            self.typical_creation_us,
+            self.typical_creation_us + indexes_us,
             (0, longest_s * SECOND_US),
         )
     }
@@ -105,6 +106,12 @@ impl Choices {
     /// The time from a change of a resource policy until readers see it: up to 2.73 s (record 18.7).
     pub(crate) fn policy_propagation_us(&self, serial: u64) -> i64 {
         self.choose("policy", serial, 0, 2 * SECOND_US, (0, 3 * SECOND_US))
+    }
+
+    /// The time until any change of a policy but the first decides which calls are denied: 221 to 237 s (record 24.7).
+    pub(crate) fn policy_enforcement_us(&self, serial: u64) -> i64 {
+        let permitted_us = (0, 238 * SECOND_US);
+        self.choose("enforcement", serial, 0, 236 * SECOND_US, permitted_us)
     }
 
     /// How long a Kinesis destination or contributor insights are ENABLING or DISABLING: 1 to 16 s (records 18.11, 18.14).
@@ -251,6 +258,11 @@ impl Choices {
             active_us: appears_us + read_us,
             ends_us: appears_us + read_us + after_active_us,
         }
+    }
+
+    /// How long after DeleteTable the SYSTEM backup is dated: 2.2 to 3.3 s (record 21.17).
+    pub(crate) fn system_backup_date_us(&self, serial: u64) -> i64 {
+        self.choose("system backup", serial, 0, 2_500 * MILLISECOND_US, (0, 0))
     }
 
     /// The time from DeleteTable until the SYSTEM backup is listed: 5 to 10 s on the live service, whether or not the

@@ -16,7 +16,7 @@ pub enum ChoiceKind {
     SystemBackup,
     /// How far LatestRestorableDateTime lags.
     RestorableLag,
-    /// Whether PointInTimeRecoveryWindowDays is reported.
+    /// Whether undocumented members, such as PointInTimeRecoveryWindowDays, are reported.
     WindowDays,
     /// How long a restore takes.
     RestoreTime,
@@ -148,7 +148,10 @@ mod tests {
             choices.restore_us(1, 0),
             Choices::adversarial(7).restore_us(1, 0)
         );
-        assert_eq!(choices.table_creation_us(1), exact.table_creation_us(1));
+        assert_eq!(
+            choices.table_creation_us(1, false),
+            exact.table_creation_us(1, false)
+        );
         assert_eq!(choices.expiry_lag(1).max_us, exact.expiry_lag(1).max_us);
         assert_eq!(
             (
@@ -157,7 +160,7 @@ mod tests {
             ),
             (0, 0)
         );
-        assert!(choices.reports_window_days());
+        assert!(choices.reports_undocumented_members());
     }
 
     #[test]

@@ -9,17 +9,23 @@ use lookback_protocol::expression::{Condition, ExpressionKind, Placeholders, Pro
 use lookback_protocol::key::{Key, KeyRange, KeySchema};
 use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::export::FilterSpecification;
+use lookback_protocol::wire::{WireValue, values_from_wire};
 
 use super::Export;
 
-/// The checks that need no table. As in a Scan, they precede its lookup.
+/// The longest attribute name that a placeholder of a filter may stand for (AWS record 23.11 in `corpus/records`).
+const NAME_BYTES_MAX: usize = 255;
+
+type Values = Option<BTreeMap<String, AttributeValue>>;
+
+/// Makes the checks that precede the lookup of the table, and returns ExpressionAttributeValues. The inner error is one
+/// that those checks let pass (record 23.11).
 ///
 /// # Errors
-/// There is no expression, or a placeholder is malformed.
-pub(crate) fn check_filter_form(
+/// There is no expression, a placeholder is malformed, or a name is too long.
+pub(crate) fn read_filter_values(
     specification: &FilterSpecification,
-    values: Option<&BTreeMap<String, AttributeValue>>,
-) -> Result<(), ServiceError> {
+) -> Result<Result<Values, ServiceError>, ServiceError> {
     if specification.filter_expression.is_none()
         && specification.projection_expression.is_none()
         && specification.key_condition_expression.is_none()
@@ -28,7 +34,41 @@ pub(crate) fn check_filter_form(
             "Invalid Request: Invalid FilterSpecification: The specification can not be empty",
         ));
     }
-    Placeholders::new(specification.expression_attribute_names.as_ref(), values).map(drop)
+    let names = specification.expression_attribute_names.as_ref();
+    if names
+        .into_iter()
+        .flatten()
+        .any(|(_, name)| name.len() > NAME_BYTES_MAX)
+    {
+        return Err(ServiceError::validation(
+            "Invalid Request: The expression attribute map contains a key that is too long",
+        ));
+    }
+    let wire_values = &specification.expression_attribute_values;
+    let values = match values_from_wire(wire_values.clone()) {
+        Ok(values) => values,
+        Err(error)
+            if wire_values
+                .iter()
+                .flat_map(|it| it.values())
+                .any(has_empty_name) =>
+        {
+            return Ok(Err(error));
+        }
+        Err(error) => return Err(error.prefixed("Invalid Request: ")),
+    };
+    Placeholders::new(names, values.as_ref())?;
+    Ok(Ok(values))
+}
+
+fn has_empty_name(value: &WireValue) -> bool {
+    match value {
+        WireValue::M(map) => map
+            .iter()
+            .any(|(name, value)| name.is_empty() || has_empty_name(value)),
+        WireValue::L(list) => list.iter().any(has_empty_name),
+        _ => false,
+    }
 }
 
 /// A parsed FilterSpecification.

@@ -53,7 +53,7 @@ pub(crate) fn parse_backup_arn<'a>(
     let Some(("backup", id)) = arn.child else {
         return Err(BackupArnFault::Form);
     };
-    if !is_resource_name(arn.table) || id.len() < 3 {
+    if !is_resource_name(arn.table) || !(3..=255).contains(&id.len()) {
         return Err(BackupArnFault::Form);
     }
     if arn.region.is_empty() {

@@ -9,7 +9,7 @@ use lookback_protocol::error::ServiceError;
 use lookback_protocol::expression::legacy::check_not_mixed;
 use lookback_protocol::item_op::{ItemRules, TOO_LARGE, delete, get, put};
 use lookback_protocol::key::Key;
-use lookback_protocol::value::{ITEM_SIZE_BYTES_MAX, Item, item_size_bytes};
+use lookback_protocol::value::{AttributeValue, ITEM_SIZE_BYTES_MAX, Item, item_size_bytes};
 use lookback_protocol::wire::batch::{
     BatchGetItemInput, BatchGetItemOutput, BatchWriteItemInput, BatchWriteItemOutput,
     KeysAndAttributes, WriteRequest,
@@ -191,9 +191,15 @@ pub(crate) fn batch_get_item(
         requested.into_iter().zip(targets)
     {
         let mut keys = BTreeSet::new();
+        target.check_projection(projection.as_ref())?;
         let mut found = Vec::new();
         let mut leftover = Vec::new();
         for (parsed_key, wire_key) in parsed_keys.iter().zip(&table_request.keys) {
+            // AWS record 23.6 in `corpus/records`.
+            if parsed_key.values().any(|it| *it == AttributeValue::Null) {
+                let text = "The supplied Item contains a null AttributeValue";
+                return Err(ServiceError::validation(text).citing("ITEM-005"));
+            }
             let key = get::admit(&target.rules, parsed_key)?;
             if !keys.insert(key.clone()) {
                 // A key that is repeated exactly is rejected. Keys that differ only in the spelling of a number, such

@@ -17,8 +17,8 @@ pub(crate) fn describe_continuous_backups(
     call: &Call<'_>,
     input: &DescribeContinuousBackupsInput,
 ) -> Result<DescribeContinuousBackupsOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
-    let reports_window_days = service.choices.reports_window_days();
+    let name = table_name(&input.table_name, call.caller)?;
+    let reports_window_days = service.choices.reports_undocumented_members();
     let table = service
         .tenant(call.caller)
         .table_for_backup(name, call.now_us)?;
@@ -32,7 +32,7 @@ pub(crate) fn update_continuous_backups(
     call: &Call<'_>,
     input: &UpdateContinuousBackupsInput,
 ) -> Result<UpdateContinuousBackupsOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     let specification = &input.point_in_time_recovery_specification;
     let period_days = specification.recovery_period_in_days.map(i64::from);
     if !specification.point_in_time_recovery_enabled && period_days.is_some() {
@@ -41,7 +41,7 @@ pub(crate) fn update_continuous_backups(
         ));
     }
     let serial = service.next_serial();
-    let reports_window_days = service.choices.reports_window_days();
+    let reports_window_days = service.choices.reports_undocumented_members();
     let lag_us = service.choices.latest_restorable_lag_us(serial);
     let position = service.commit_position();
     let history_us_max = service.history_us_max;
@@ -51,8 +51,11 @@ pub(crate) fn update_continuous_backups(
     if !table.is_ready_for_backups(call.now_us) {
         return Err(backups_being_enabled_error(name));
     }
+    let was_enabled = table.pitr.window().is_some();
     if specification.point_in_time_recovery_enabled {
-        table.pitr.enable(position, period_days, lag_us);
+        table
+            .pitr
+            .enable(position, table.active_us, period_days, lag_us);
         if let Some(max_us) = history_us_max {
             table.pitr.cap_window_length(max_us);
         }
@@ -62,6 +65,14 @@ pub(crate) fn update_continuous_backups(
     let description = describe(table, call.now_us, reports_window_days);
     let (store, window) = (table.store, table.pitr.window().copied());
     service.storage.store_mut(store).set_recovery_window(window);
+    if let Some(window) = window.filter(|_| !was_enabled) {
+        let opened_at = service.recall_items_at(store, window.earliest_us(call.now_us));
+        let enabled_at = service.commit_position();
+        let table = service
+            .tenant(call.caller)
+            .table_for_backup(name, call.now_us)?;
+        table.pitr.set_start(opened_at, enabled_at);
+    }
     Ok(UpdateContinuousBackupsOutput {
         continuous_backups_description: Some(description),
     })

@@ -23,7 +23,7 @@ pub(crate) fn update(
     call: &Call<'_>,
     input: &UpdateContributorInsightsInput,
 ) -> Result<UpdateContributorInsightsOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     let serial = service.next_serial();
     let ends_us = call.now_us + service.choices.integration_transition_us(serial);
     let table = service
@@ -87,7 +87,7 @@ pub(crate) fn describe(
     call: &Call<'_>,
     input: &DescribeContributorInsightsInput,
 ) -> Result<DescribeContributorInsightsOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     let table = service
         .tenant(call.caller)
         .table_for_settings(name, call.now_us)?;
@@ -114,7 +114,7 @@ pub(crate) fn list(
     let name = input
         .table_name
         .as_deref()
-        .map(|name| table_name(name, "tableName", call.caller))
+        .map(|name| table_name(name, call.caller))
         .transpose()?;
     let page_tokens = NextTokens::new(service.choices.seed, "ListContributorInsights");
     let start = page_tokens.start(&input.next_token)?.unwrap_or_default();

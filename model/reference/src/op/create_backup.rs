@@ -14,7 +14,7 @@ pub(crate) fn create_backup(
     call: &Call<'_>,
     input: &CreateBackupInput,
 ) -> Result<CreateBackupOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     let serial = service.next_serial();
     let seed = service.choices.seed;
     let snapshot = backup_snapshot(service, call, serial);

@@ -14,7 +14,7 @@ use crate::service::{Call, NewTable, Service};
 use crate::storage::Store;
 use crate::table::{
     Definition, Policy, PolicyRevision, Status, Table, Tags, WarmThroughputState, canonical_policy,
-    check_table_class, check_throughput_limit, reject_unsupported_create_parameters,
+    check_throughput_limit, reject_unsupported_create_parameters,
 };
 use crate::tenant::table_name;
 
@@ -23,8 +23,7 @@ pub(crate) fn create_table(
     call: &Call<'_>,
     input: &CreateTableInput,
 ) -> Result<CreateTableOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?.to_owned();
-    check_table_class(input.table_class.as_deref())?;
+    let name = table_name(&input.table_name, call.caller)?.to_owned();
     reject_unsupported_create_parameters(input)?;
     let definition = Definition::from_create(input, call.caller)?;
     check_throughput_limit(definition.throughput, &call.caller.region)?;
@@ -45,7 +44,7 @@ pub(crate) fn create_table(
     let table = NewTable {
         name: name.clone(),
         serial,
-        creation_us: service.choices.table_creation_us(serial),
+        creation_us: service.choices.table_creation_us(serial, indexed),
         restored: None,
         definition,
         store: Store::new(call.now_us, service.choices.backup_read_tolerance_us()),

@@ -1,13 +1,15 @@
 //! Validates ExclusiveStartKey, the position at which a page resumes (ITEM-022).
 
 use lookback_protocol::error::ServiceError;
+use lookback_protocol::item_op::index_type_mismatch;
 use lookback_protocol::key::{Key, KeyAttribute, empty_index_key, empty_key_value};
 use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::{WireItem, item_from_wire};
 
 use super::page::TableOrIndex;
 use crate::storage::EntryKey;
-use crate::table::Index;
+
+const INVALID: &str = "The provided starting key is invalid";
 
 /// A position in a table or an index.
 pub(super) struct Cursor {
@@ -22,31 +24,58 @@ enum CursorKey {
 }
 
 impl Cursor {
-    /// Parses a start key, which must have exactly the key attributes of the table and of the index that is read, if
-    /// any. The error for an empty value names `index_for_errors` if given, even when another index is being read (AWS
-    /// record 14.10 in `corpus/records`).
-    pub fn parse(
-        start: Option<WireItem>,
-        source: TableOrIndex<'_>,
-        index_for_errors: Option<&Index>,
-    ) -> Result<Option<Self>, ServiceError> {
-        let Some(start) = start else { return Ok(None) };
-        let item = item_from_wire(start)?;
-        for keys in [source.definition.schema.as_attributes(), source.schema()] {
+    /// Parses the start key of a Query, which must have exactly the key attributes of the table and of the index that
+    /// is read, if any.
+    pub fn of_query(start: WireItem, source: TableOrIndex<'_>) -> Result<Self, ServiceError> {
+        Self::new(read_values(start)?, source)
+    }
+
+    /// Like [`Self::of_query`], for a Scan, which first checks the values as those of an item. The error for an empty
+    /// value names the table's first index, even when another is being read (AWS records 14.10 and 23.8 in
+    /// `corpus/records`).
+    pub fn of_scan(start: WireItem, source: TableOrIndex<'_>) -> Result<Self, ServiceError> {
+        let item = read_values(start)?;
+        let definition = source.definition;
+        for keys in [definition.schema.as_attributes(), source.schema()] {
             let type_name_if_empty =
                 |attribute: &KeyAttribute| empty_key_value(item.get(&attribute.name)?);
             let mut empty_attributes = keys
                 .iter()
                 .filter_map(|attribute| Some((attribute, type_name_if_empty(attribute)?)));
             if let (Some(index), Some((attribute, type_name))) =
-                (index_for_errors, empty_attributes.next())
+                (definition.indexes().next(), empty_attributes.next())
             {
                 return Err(empty_index_key(type_name, &index.name, &attribute.name));
             }
-            keys.refuse_empty(&item)?;
         }
-        let invalid =
-            || ServiceError::validation("The provided starting key is invalid").citing("ITEM-055");
+        if let Some(index) = source.index {
+            let table_range = definition
+                .schema
+                .range
+                .iter()
+                .filter(|_| !definition.is_global(&index.name));
+            for attribute in source.schema().iter().chain(table_range) {
+                if let Some(value) = item
+                    .get(&attribute.name)
+                    .filter(|it| !attribute.kind.accepts(it))
+                {
+                    let error = index_type_mismatch(&index.name, attribute, value.descriptor());
+                    return Err(error.citing("ITEM-055"));
+                }
+            }
+        }
+        let has_only_hash_key = item.len() == 1 && item.contains_key(&definition.schema.hash.name);
+        if source.index.is_none() && has_only_hash_key && definition.schema.range.is_some() {
+            let key = definition.schema.key_of_argument(&item);
+            key.map_err(|error| error.prefixed(&format!("{INVALID}: ")).citing("ITEM-055"))?;
+        }
+        Self::new(item, source)
+    }
+
+    fn new(item: Item, source: TableOrIndex<'_>) -> Result<Self, ServiceError> {
+        source.definition.schema.refuse_empty(&item)?;
+        source.schema().refuse_empty(&item)?;
+        let invalid = || ServiceError::validation(INVALID).citing("ITEM-055");
         let table_schema = &source.definition.schema;
         let key = table_schema
             .key_of_argument(&table_schema.key_attributes(&item))
@@ -68,7 +97,7 @@ impl Cursor {
         if item.len() != expected_attribute_count {
             return Err(invalid());
         }
-        Ok(Some(Self { item, position }))
+        Ok(Self { item, position })
     }
 
     /// The key attributes.
@@ -98,4 +127,8 @@ impl Cursor {
             CursorKey::Index(entry) => Some(entry),
         }
     }
+}
+
+fn read_values(start: WireItem) -> Result<Item, ServiceError> {
+    item_from_wire(start).map_err(|error| error.locating_types(&format!("{INVALID}: "), ""))
 }

@@ -16,7 +16,7 @@ pub(crate) fn delete_table(
     call: &Call<'_>,
     input: &DeleteTableInput,
 ) -> Result<DeleteTableOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     let serial = service.next_serial();
     let removed_us = call.now_us + service.choices.table_deletion_us(serial);
     let backups_allowed_until_us =
@@ -25,6 +25,7 @@ pub(crate) fn delete_table(
     // possible (SYSTEM-BACKUP-010).
     let system_backup_us =
         backups_allowed_until_us.max(call.now_us + service.choices.system_backup_us(serial));
+    let system_backup_created_us = call.now_us + service.choices.system_backup_date_us(serial);
     // A quota error is returned below, after the errors about the table's state.
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
     // The first commit that the SYSTEM backup will not contain.
@@ -71,6 +72,7 @@ pub(crate) fn delete_table(
     let deletion = Deletion {
         requested_us: call.now_us,
         backups_allowed_until_us,
+        system_backup_created_us,
         system_backup_us,
         first_excluded,
         system_backup_handled: false,

@@ -3,8 +3,6 @@
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::table::{DescribeTableInput, DescribeTableOutput, TableDescription};
 
-use crate::arn::Arn;
-use crate::caller::Caller;
 use crate::service::{Call, Service, internal_error};
 use crate::tenant::{resource_not_found, table_name};
 
@@ -13,8 +11,7 @@ pub(crate) fn describe_table(
     call: &Call<'_>,
     input: &DescribeTableInput,
 ) -> Result<DescribeTableOutput, ServiceError> {
-    reject_arn_of_another_region(&input.table_name, call.caller)?;
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     let visible_us = service
         .tenant(call.caller)
         .table_in_any_state(name)?
@@ -25,22 +22,6 @@ pub(crate) fn describe_table(
     Ok(DescribeTableOutput {
         table: Some(description(service, call, name)?),
     })
-}
-
-/// DescribeTable has a message of its own for this (AWS record 22.31 in `corpus/records`).
-fn reject_arn_of_another_region(text: &str, caller: &Caller) -> Result<(), ServiceError> {
-    let is_elsewhere = |arn: Arn<'_>| {
-        arn.service == "dynamodb"
-            && arn.child.is_none()
-            && arn.account == caller.account
-            && arn.region != caller.region
-    };
-    if Arn::parse(text).is_some_and(is_elsewhere) {
-        return Err(ServiceError::validation(format!(
-            "1 validation error detected: Invalid AWS region in '{text}'"
-        )));
-    }
-    Ok(())
 }
 
 /// The description of a table with the statistics of its store.

@@ -4,7 +4,7 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::{DAY_US, SECOND_US};
 use lookback_protocol::wire::export::ExportTableToPointInTimeInput;
 
-use crate::calendar::{iso_8601_shortest, truncate_to_milliseconds, truncate_to_seconds};
+use crate::calendar::{iso_8601_shortest, truncate_to_milliseconds};
 use crate::export::Changes;
 use crate::table::Window;
 
@@ -92,11 +92,10 @@ impl Period {
     ) -> Result<ValidatedPeriod, ServiceError> {
         let from_us = self.from_us;
         let to_us = self.to_us.unwrap_or(truncate_to_milliseconds(now_us));
-        // EarliestRestorableDateTime must be accepted. It is truncated to seconds, so it can precede the creation time.
-        if from_us < truncate_to_seconds(table_created_us) {
+        if from_us < truncate_to_milliseconds(table_created_us) {
             return Err(invalid_time(format!(
                 "Incremental export period from time cannot be less than the table creation time : {}",
-                iso_8601_shortest(truncate_to_milliseconds(table_created_us))
+                iso_8601_shortest(from_us)
             )));
         }
         if to_us > now_us {

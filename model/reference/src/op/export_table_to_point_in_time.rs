@@ -7,7 +7,6 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::export::{
     ExportTableToPointInTimeInput, ExportTableToPointInTimeOutput,
 };
-use lookback_protocol::wire::values_from_wire;
 
 use super::export_period::{ExportScope, export_scope};
 use super::resource_by_arn::TableReference;
@@ -15,10 +14,9 @@ use super::restore_table_to_point_in_time::recovery_disabled_error;
 use crate::calendar::{truncate_to_milliseconds, truncate_to_seconds};
 use crate::client_tokens::TokenLookup;
 use crate::export::{
-    Export, ExportContent, ExportStage, ExportStages, Filter, check_filter_form, export_arn,
-    missing_kms_key_failure,
+    Export, ExportContent, ExportStage, ExportStages, Filter, export_arn, missing_kms_key_failure,
+    read_filter_values,
 };
-use crate::ids::generated_token;
 use crate::promises::backup_band::backup_snapshot;
 use crate::quotas::check_export_quota;
 use crate::service::{Call, Service, internal_error};
@@ -27,20 +25,20 @@ use crate::storage::Snapshot;
 /// The maximum length of S3Prefix, at which the key of a data file reaches S3's limit of 1,024 bytes (VALIDATION-019).
 const PREFIX_BYTES_MAX: usize = 948;
 
+const INVALID_TIME: &str = "Export Time is invalid";
+
 pub(crate) fn export_table_to_point_in_time(
     service: &mut Service,
     call: &Call<'_>,
     input: &ExportTableToPointInTimeInput,
 ) -> Result<ExportTableToPointInTimeOutput, ServiceError> {
     let source_table = TableReference::parse(&input.table_arn, call.caller)?;
+    let token = check_token_and_prefix(input)?.to_owned();
     check_encryption(input)?;
-    let mut filter_values = None;
-    if let Some(filter) = &input.filter_specification {
-        filter_values = values_from_wire(filter.expression_attribute_values.clone())?;
-        check_filter_form(filter, filter_values.as_ref())?;
-    }
+    let filter = input.filter_specification.as_ref();
+    let filter_values = filter.map(read_filter_values).transpose()?;
     let scope = export_scope(input)?;
-    if let Some(arn) = find_idempotent_export(service, call, input)? {
+    if let Some(arn) = find_idempotent_export(service, call, &token, input)? {
         return build_response(service, call, &arn);
     }
     let table = source_table.find(service, call)?;
@@ -61,8 +59,18 @@ pub(crate) fn export_table_to_point_in_time(
         ExportScope::Changes(period) => Some(period.validate(call.now_us, created_us)?),
         ExportScope::Now | ExportScope::Instant(_) => None,
     };
+    // A time before the table is invalid even if recovery is off (record 23.11).
+    if window.is_none()
+        && matches!(scope, ExportScope::Instant(at_us) if at_us < truncate_to_milliseconds(created_us))
+    {
+        return Err(ServiceError::new(
+            ErrorCode::InvalidExportTimeException,
+            INVALID_TIME,
+        ));
+    }
     let window = window.ok_or_else(|| recovery_disabled_error(source_table.name))?;
-    if let Some(filter) = &input.filter_specification {
+    let filter_values = filter_values.transpose()?.flatten();
+    if let Some(filter) = filter {
         Filter::parse(filter, filter_values.as_ref(), &schema)?;
     }
 
@@ -84,7 +92,7 @@ pub(crate) fn export_table_to_point_in_time(
             }
             let instant_us = validate_export_time(
                 instant_us,
-                truncate_to_seconds(created_us)..=call.now_us,
+                truncate_to_milliseconds(created_us)..=call.now_us,
                 earliest_us..=latest_us,
             )?;
             let snapshot = match window.snapshot_at(instant_us) {
@@ -114,10 +122,6 @@ pub(crate) fn export_table_to_point_in_time(
     // The pin protects the exported item versions from garbage collection.
     service.storage.pin(store, content.pin());
     let stages = stages(service, call, serial, is_empty);
-    let mut request = input.clone();
-    let token = input.client_token.clone();
-    let token = token.unwrap_or_else(|| generated_token(seed, serial));
-    request.client_token = Some(token.clone());
     let incremental = matches!(content, ExportContent::Changes(_));
     let id = loop {
         let exports = &mut service.tenant(call.caller).exports;
@@ -135,7 +139,7 @@ pub(crate) fn export_table_to_point_in_time(
     let export = Export {
         arn: export_arn(&table_arn, &id),
         id,
-        request: request.clone(),
+        request: input.clone(),
         filter_values,
         table_arn,
         table_id,
@@ -153,7 +157,7 @@ pub(crate) fn export_table_to_point_in_time(
     let (arn, expires_us) = (export.arn.clone(), export.expires_us());
     exports
         .tokens
-        .remember(call.now_us, token, request, arn.clone());
+        .remember(call.now_us, token, input.clone(), arn.clone());
     exports.add(export);
     service
         .exports_running
@@ -162,6 +166,22 @@ pub(crate) fn export_table_to_point_in_time(
     service.schedule_status_change(stages.ends_us);
     service.schedule_status_change(expires_us);
     build_response(service, call, &arn)
+}
+
+/// Returns the ClientToken. The API model has neither of these rules, and SDKs fill in the token (EXPORT-API-007,
+/// VALIDATION-019).
+fn check_token_and_prefix(input: &ExportTableToPointInTimeInput) -> Result<&str, ServiceError> {
+    let violation = |value, path, constraint| {
+        ServiceError::violation(value, path, constraint).prefixed("Invalid Request: ")
+    };
+    let prefix = input.s3_prefix.as_deref();
+    if prefix.is_some_and(|prefix| prefix.chars().count() < 3) {
+        let constraint = "Member must have length greater than or equal to 3";
+        return Err(violation(prefix, "s3Prefix", constraint).citing("VALIDATION-019"));
+    }
+    let missing =
+        || violation(None, "clientToken", "Member must not be null").citing("EXPORT-API-007");
+    input.client_token.as_deref().ok_or_else(missing)
 }
 
 /// The stages of an export that begins now. They all fall on its end if the host writes an export in one go.
@@ -182,11 +202,9 @@ fn stages(service: &Service, call: &Call<'_>, serial: u64, is_table_empty: bool)
 fn find_idempotent_export(
     service: &mut Service,
     call: &Call<'_>,
+    token: &str,
     input: &ExportTableToPointInTimeInput,
 ) -> Result<Option<String>, ServiceError> {
-    let Some(token) = &input.client_token else {
-        return Ok(None);
-    };
     let tokens = &mut service.tenant(call.caller).exports.tokens;
     match tokens.look_up(call.now_us, token, input) {
         TokenLookup::New => Ok(None),
@@ -255,7 +273,7 @@ fn validate_export_time(
     } else if table_lifetime.contains(&requested_us) {
         "Point in Time Recovery is not available for specified export time"
     } else {
-        "Export Time is invalid"
+        INVALID_TIME
     };
     Err(ServiceError::new(
         ErrorCode::InvalidExportTimeException,

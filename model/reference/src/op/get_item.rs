@@ -28,6 +28,7 @@ pub(crate) fn get_item(
 
     let target = TargetTable::find(service, call, &input.table_name)?;
     let key = get::admit(&target.rules, &key)?;
+    target.check_projection(projection.as_ref())?;
     let item = target.read(service, call, &key, input.consistent_read);
     let detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
     let mut consumption = Consumption::default();

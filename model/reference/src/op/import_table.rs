@@ -40,7 +40,7 @@ pub(crate) fn import_table(
             "WarmThroughput is not supported on Global Secondary Indexes via ImportTable",
         ));
     }
-    let name = table_name(&create_input.table_name, "tableName", call.caller)?.to_owned();
+    let name = table_name(&create_input.table_name, call.caller)?.to_owned();
     let definition = Definition::from_create(&create_input, call.caller)?;
     let tenant = service.tenant(call.caller);
     let name_is_taken = tenant.tables.contains_key(&name);

@@ -8,7 +8,7 @@ use lookback_protocol::expression::legacy::{
     LegacyWrite, WriteParameters, attributes_to_get, check_not_mixed,
 };
 use lookback_protocol::expression::{Condition, ExpressionKind, Placeholders, Projection};
-use lookback_protocol::item_op::{ItemRules, ReturnValues};
+use lookback_protocol::item_op::{ItemRules, ReturnValues, key_is_no_document};
 use lookback_protocol::key::Key;
 use lookback_protocol::value::{AttributeValue, ITEM_SIZE_BYTES_MAX, Item, item_size_bytes};
 use lookback_protocol::wire::capacity::{ConsumedCapacity, ItemCollectionMetrics};
@@ -21,7 +21,7 @@ use crate::arn::Arn;
 use crate::service::{Call, Service};
 use crate::storage::StoreId;
 use crate::table::Definition;
-use crate::tenant::{item_table_not_found, table_name};
+use crate::tenant::{item_table_name, item_table_not_found};
 
 /// The table that an item operation accesses.
 pub(super) struct TargetTable {
@@ -33,7 +33,7 @@ pub(super) struct TargetTable {
 impl TargetTable {
     /// Finds a table by name or ARN. A CREATING table is not found, but an UPDATING or DELETING one is.
     pub fn find(service: &mut Service, call: &Call<'_>, table: &str) -> Result<Self, ServiceError> {
-        let name = table_name(table, "tableName", call.caller)?;
+        let name = item_table_name(table, call.caller)?;
         // Avoids `Service::tenant`, which would clone the caller on this hot path.
         let tenant = service.tenants.get_mut(call.caller);
         let table = tenant
@@ -64,6 +64,16 @@ impl TargetTable {
             )).citing("VALIDATION-030"));
         }
         Self::find(service, call, table)
+    }
+
+    /// Rejects a projection that leads into a key attribute (AWS record 23.6 in `corpus/records`).
+    pub fn check_projection(
+        &self,
+        projection: Option<&Projection<'_>>,
+    ) -> Result<(), ServiceError> {
+        check_keys_are_read_whole(&self.definition, |name| {
+            projection.is_some_and(|it| it.looks_inside(name))
+        })
     }
 
     /// Reads the current item with this key.
@@ -110,6 +120,18 @@ impl TargetTable {
         if let Some(visible_us) = service.storage.commit(self.store, position, key, item) {
             service.schedule_status_change(visible_us);
         }
+    }
+}
+
+/// Rejects a read that `looks_inside` one of the table's key attributes.
+pub(super) fn check_keys_are_read_whole(
+    definition: &Definition,
+    looks_inside: impl Fn(&str) -> bool,
+) -> Result<(), ServiceError> {
+    let mut keys = definition.schema.attributes();
+    match keys.find(|key| looks_inside(&key.name)) {
+        Some(key) => Err(key_is_no_document(&key.name)),
+        None => Ok(()),
     }
 }
 
@@ -170,13 +192,16 @@ pub(super) fn name_without_arn(table: &str) -> &str {
 /// The maximum number of bytes of all values of one request (record 13.10).
 const VALUES_BYTES_MAX: usize = 2 * 1024 * 1024;
 
+type Values = Option<BTreeMap<String, AttributeValue>>;
+
 /// Validates the ExpressionAttributeValues of a write. Errors in ExpressionAttributeNames come first (record 13.4).
 pub(super) fn validate_write_values(
     names: Option<&BTreeMap<String, String>>,
     values: Option<WireItem>,
-) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
+    from_wire: fn(Option<WireItem>) -> Result<Values, ServiceError>,
+) -> Result<Values, ServiceError> {
     Placeholders::new(names, None)?;
-    let values = values_from_wire(values)?;
+    let values = from_wire(values)?;
     let total_bytes = |values: &BTreeMap<String, AttributeValue>| {
         values
             .values()
@@ -245,7 +270,7 @@ impl PutOrDeleteOptions {
         };
         let expected = legacy.read(None, parameters.condition)?;
         parameters.return_values.check_put_or_delete()?;
-        let values = validate_write_values(names, parameters.values)?;
+        let values = validate_write_values(names, parameters.values, values_from_wire)?;
         Ok((item_from_wire(item_or_key)?, Self { expected, values }))
     }
 
@@ -276,6 +301,9 @@ pub(super) fn parse_projection<'a>(
         &[("ProjectionExpression", text.is_some())],
     )?;
     let Some(text) = text else {
+        if names.is_some_and(BTreeMap::is_empty) {
+            Placeholders::new(names, None)?;
+        }
         Placeholders::refuse_unused(names, None)?;
         return attributes_to_get(attributes);
     };

@@ -19,7 +19,7 @@ pub(crate) fn enable(
     call: &Call<'_>,
     input: EnableKinesisStreamingDestinationInput,
 ) -> Result<KinesisStreamingDestinationOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     let serial = service.next_serial();
     let ends_us = call.now_us + service.choices.integration_transition_us(serial);
     let table = changeable_table(service, call, name)?;
@@ -67,10 +67,16 @@ pub(crate) fn update(
     call: &Call<'_>,
     input: UpdateKinesisStreamingDestinationInput,
 ) -> Result<UpdateKinesisStreamingDestinationOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     let serial = service.next_serial();
     let ends_us = call.now_us + service.choices.kinesis_update_us(serial);
     let table = changeable_table(service, call, name)?;
+    if !table.kinesis_destinations.contains_key(&input.stream_arn) {
+        return Err(invalid_state(&format!(
+            "No streaming destination with streamArn: {} found for table with tableName: {name}",
+            input.stream_arn
+        )));
+    }
     let destination = active_destination(table, call, &input.stream_arn, "UPDATE")?;
     let configuration = input
         .update_kinesis_streaming_configuration
@@ -108,7 +114,7 @@ pub(crate) fn disable(
     call: &Call<'_>,
     input: DisableKinesisStreamingDestinationInput,
 ) -> Result<KinesisStreamingDestinationOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     if input.enable_kinesis_streaming_configuration.is_some() {
         return Err(ServiceError::validation(
             "EnableKinesisStreamingConfiguration cannot be given when a destination is disabled",
@@ -137,7 +143,7 @@ pub(crate) fn describe(
     call: &Call<'_>,
     input: &DescribeKinesisStreamingDestinationInput,
 ) -> Result<DescribeKinesisStreamingDestinationOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     let table = service
         .tenant(call.caller)
         .table_for_settings(name, call.now_us)?;

@@ -22,7 +22,7 @@ pub(crate) fn list_backups(
     let table = input
         .table_name
         .as_deref()
-        .map(|text| table_name(text, "tableName", call.caller))
+        .map(|text| table_name(text, call.caller))
         .transpose()?;
     let start = parse_cursor(input, table, call)?;
     let lower_us = input
@@ -34,12 +34,12 @@ pub(crate) fn list_backups(
     let mut bounds = [input.time_range_lower_bound, input.time_range_upper_bound].into_iter();
     if bounds.any(|bound| bound.is_some_and(|it| it.0 < 0)) {
         // LIST-BACKUPS-023. No record has the message.
-        return Err(ServiceError::validation(
+        return Err(ServiceError::invalid_parameter(
             "Time range bounds must not precede the epoch",
         ));
     }
     if lower_us > upper_us {
-        return Err(ServiceError::validation(
+        return Err(ServiceError::invalid_parameter(
             "Time range lower bound must be less than or equal to upper bound",
         ));
     }

@@ -21,6 +21,7 @@ pub(crate) fn list_exports(
     let table = table
         .map(|arn| TableReference::parse(arn, call.caller))
         .transpose()?;
+    check_token_form(input.next_token.as_deref())?;
     let tokens = NextTokens::new(service.choices.seed, "ListExports");
     let start_after_arn = tokens.start(&input.next_token)?;
     let limit = service.page_limit(input.max_results, PAGE_SIZE_DEFAULT);
@@ -50,6 +51,19 @@ pub(crate) fn list_exports(
         .filter(belongs_to_table);
     let (exports, next) = tokens.page(found, limit, |export| &export.arn);
     Ok(page(exports.iter().map(|it| it.summary()).collect(), next))
+}
+
+/// The API model has no pattern for this token, but DynamoDB checks one (VALIDATION-025).
+fn check_token_form(token: Option<&str>) -> Result<(), ServiceError> {
+    let is_digit = |byte: u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
+    let has_form =
+        |it: &str| !it.is_empty() && it.len().is_multiple_of(16) && it.bytes().all(is_digit);
+    if token.is_none_or(has_form) {
+        return Ok(());
+    }
+    let constraint = "Member must satisfy regular expression pattern: ([0-9a-f]{16})+";
+    let error = ServiceError::violation(token, "nextToken", constraint);
+    Err(error.prefixed("Invalid Request: ").citing("VALIDATION-025"))
 }
 
 fn page(summaries: Vec<ExportSummary>, next_token: Option<String>) -> ListExportsOutput {

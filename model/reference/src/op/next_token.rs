@@ -50,15 +50,15 @@ impl NextTokens {
         token.as_ref().map(|token| self.decode(token)).transpose()
     }
 
-    /// The first `limit` entries, and a token unless they include the last one (EXPORT-API-014).
+    /// The first `limit` entries. A full page has a token, even if no entry follows (EXPORT-API-014).
     pub fn page<'e, E>(
         &self,
-        mut entries: impl Iterator<Item = &'e E>,
+        entries: impl Iterator<Item = &'e E>,
         limit: usize,
         arn: fn(&E) -> &str,
     ) -> (Vec<&'e E>, Option<String>) {
-        let page = Vec::from_iter(entries.by_ref().take(limit));
-        let last = entries.next().and(page.last());
+        let page = Vec::from_iter(entries.take(limit));
+        let last = page.last().filter(|_| page.len() == limit);
         let token = last.map(|last| self.encode(arn(last)));
         (page, token)
     }

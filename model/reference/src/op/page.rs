@@ -1,5 +1,7 @@
 //! One page of a Query or a Scan (ITEM-020..022).
 
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use lookback_protocol::error::ServiceError;
@@ -11,6 +13,8 @@ use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::capacity::ConsumedCapacity;
 
 use super::capacity::{CapacityDetail, Consumption, ReadMode, RequestKind, entry_size_bytes};
+use super::item_call::check_keys_are_read_whole;
+use crate::storage::Segment;
 use crate::table::{Definition, Index};
 
 /// The page size limit. The item that exceeds it is the last one of the page.
@@ -149,6 +153,9 @@ impl<'a> Selection<'a> {
             }
             _ => {}
         }
+        check_keys_are_read_whole(source.definition, |name| {
+            projection.as_ref().is_some_and(|it| it.looks_inside(name))
+        })?;
         let projected = source.projected_names();
         if let (Some(index), Some(projected)) = (global_index, &projected) {
             if select == Some("ALL_ATTRIBUTES") {
@@ -247,9 +254,36 @@ pub(super) struct CapacityOptions<'a> {
     pub table: &'a str,
     pub detail: CapacityDetail,
     pub read_mode: ReadMode,
-    /// How many partitions the Query or Scan visits if it runs to completion. Each costs at least the minimum charge
-    /// for a read.
-    pub partitions: u8,
+    pub partitions: Partitions,
+}
+
+/// The partitions that a page reads if it runs to the end. Each is charged by itself, and at least the minimum for a read
+/// (AWS record 23.7 in `corpus/records`).
+pub(super) enum Partitions {
+    One,
+    /// These of `total` equal ranges of hashes, in their order.
+    Several {
+        visited: RangeInclusive<u32>,
+        total: u32,
+    },
+}
+
+impl Partitions {
+    fn of_item(&self, item: &Item, source: TableOrIndex<'_>) -> u32 {
+        match self {
+            Self::One => 0,
+            Self::Several { total, .. } => {
+                Segment::of_item(item, source.schema().hash, *total).number
+            }
+        }
+    }
+
+    fn visited(&self) -> RangeInclusive<u32> {
+        match self {
+            Self::One => 0..=0,
+            Self::Several { visited, .. } => visited.clone(),
+        }
+    }
 }
 
 /// Reads a page: `limit` counts items before the filter (ITEM-022).
@@ -263,8 +297,9 @@ pub(super) fn read_page<'s>(
 ) -> Page {
     let mut page = Page::default();
     let projected = source.projected_names();
-    // A filter sees only the index's projected attributes.
-    let filter_projection = projected.clone().filter(|_| filter.is_some());
+    // A filter sees only the index's projected attributes, unless the items are fetched from the table (record 24.3).
+    let sees_entries = filter.is_some() && !selection.fetches_from_table;
+    let filter_projection = projected.clone().filter(|_| sees_entries);
     let filter_projection = filter_projection.map(Projection::of_attributes);
     let passes_filter = |item: &Item| {
         filter.is_none_or(|filter| match &filter_projection {
@@ -277,13 +312,19 @@ pub(super) fn read_page<'s>(
         Some(_) => entry_size_bytes(projected.as_deref(), item),
     };
     let mut consumption = Consumption::default();
+    let mut bytes_by_partition: BTreeMap<u32, usize> = BTreeMap::new();
     let mut found = Vec::new();
     let (mut scanned, mut bytes) = (0_usize, 0_usize);
     for item in items {
         scanned += 1;
-        bytes += size_bytes(item);
-        if selection.fetches_from_table && capacity.detail.is_requested() {
-            consumption.read(capacity.read_mode.units(item_size_bytes(item)));
+        let entry_bytes = size_bytes(item);
+        bytes += entry_bytes;
+        if capacity.detail.is_requested() {
+            let partition = capacity.partitions.of_item(item, source);
+            *bytes_by_partition.entry(partition).or_default() += entry_bytes;
+            if selection.fetches_from_table {
+                consumption.read(capacity.read_mode.units(item_size_bytes(item)));
+            }
         }
         if passes_filter(item) {
             page.count += 1;
@@ -300,10 +341,18 @@ pub(super) fn read_page<'s>(
         }
     }
     if capacity.detail.is_requested() {
-        let mut units = capacity.read_mode.units(bytes);
-        if page.last_evaluated_key.is_none() {
-            units = units.max(capacity.read_mode.units(0) * f64::from(capacity.partitions));
-        }
+        let visited = capacity.partitions.visited();
+        let last = match (
+            &page.last_evaluated_key,
+            bytes_by_partition.last_key_value(),
+        ) {
+            (Some(_), Some((last, _))) => *last,
+            _ => *visited.end(),
+        };
+        let bytes_of = |partition| bytes_by_partition.get(&partition).copied().unwrap_or(0);
+        let units = (*visited.start()..=last)
+            .map(|it| capacity.read_mode.units(bytes_of(it)))
+            .sum();
         match source.index {
             Some(index) => consumption.read_index(source.definition, index, units),
             None => consumption.read(units),

@@ -11,18 +11,20 @@ use lookback_protocol::wire::values_from_wire;
 use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
 use super::item_call::reject_unused_placeholders;
-use super::page::{CapacityOptions, Filtering, FilteringInput, Selection, TableOrIndex, read_page};
+use super::page::{
+    CapacityOptions, Filtering, FilteringInput, Partitions, Selection, TableOrIndex, read_page,
+};
 use super::query_range::QueryRange;
 use crate::service::{Call, Service, internal_error};
 use crate::storage::Store;
-use crate::tenant::table_name;
+use crate::tenant::item_table_name;
 
 pub(crate) fn query(
     service: &mut Service,
     call: &Call<'_>,
     input: QueryInput,
 ) -> Result<QueryOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = item_table_name(&input.table_name, call.caller)?;
     let operator = input.conditional_operator.as_deref();
     let key_expression = input.key_condition_expression.as_deref();
     check_not_mixed(
@@ -85,7 +87,8 @@ pub(crate) fn query(
         input.consistent_read.unwrap_or(false),
         call.now_us,
     )?;
-    let cursor = Cursor::parse(input.exclusive_start_key, source, None)?;
+    let start = input.exclusive_start_key;
+    let cursor = start.map(|it| Cursor::of_query(it, source)).transpose()?;
     let condition = terms.for_key(source.schema())?;
     let forward = input.scan_index_forward.unwrap_or(true);
     let query_range = QueryRange::new(source, &condition, forward)?;
@@ -123,7 +126,7 @@ pub(crate) fn query(
         table: name,
         detail: CapacityDetail::parse(input.return_consumed_capacity.as_deref()),
         read_mode: ReadMode::from_consistent_read(input.consistent_read),
-        partitions: 1,
+        partitions: Partitions::One,
     };
     let page = read_page(items, source, filter.as_ref(), &selection, limit, &capacity);
     let last_key = page.last_evaluated_key;

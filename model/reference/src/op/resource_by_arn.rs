@@ -3,7 +3,7 @@
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 
-use crate::arn::{Arn, is_resource_id, is_resource_name};
+use crate::arn::{Arn, NAME_CHARS_MAX, is_resource_id, is_resource_name};
 use crate::caller::Caller;
 use crate::service::{Call, Service};
 use crate::table::Table;
@@ -20,7 +20,8 @@ pub(super) struct TableReference<'a> {
 impl<'a> TableReference<'a> {
     /// Parses a table's ARN (VALIDATION-008, -009).
     pub fn parse(text: &'a str, caller: &Caller) -> Result<Self, ServiceError> {
-        if !(1..=1024).contains(&text.chars().count()) {
+        let has_long_name = Arn::parse(text).is_some_and(|arn| arn.table.len() > NAME_CHARS_MAX);
+        if has_long_name || !(1..=1024).contains(&text.chars().count()) {
             return Err(ServiceError::validation(
                 "Invalid TableArn: Invalid Table ARN",
             ));

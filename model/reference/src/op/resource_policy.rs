@@ -9,14 +9,14 @@ use lookback_protocol::wire::policy::{
     GetResourcePolicyOutput, PutResourcePolicyInput, PutResourcePolicyOutput,
 };
 
-use super::tag::{check_arn_prefix, invalid_resource_arn, stream_not_found};
+use super::tag::{arn_not_found, check_arn_prefix, invalid_resource_arn};
 use super::update_table::in_use_error;
 use crate::Throttling;
 use crate::access_policy::AccessPolicy;
 use crate::arn::Arn;
 use crate::calendar::iso_8601_millis;
 use crate::service::{Call, Service};
-use crate::table::{Policy, PolicyRevision, canonical_policy};
+use crate::table::{Policy, PolicyRevision, canonical_policy, check_author_keeps_access};
 
 /// The observed minimum time between two changes of one policy (AWS record 18.7 in `corpus/records`).
 const CHANGE_INTERVAL_MS: i64 = 15_000;
@@ -29,8 +29,11 @@ pub(crate) fn put_resource_policy(
     let resource = find_resource(service, call, &input.resource_arn)?;
     let document = canonical_policy(&input.policy, call.caller)?;
     resource.check_revision(input.expected_revision_id.as_deref())?;
+    if input.confirm_remove_self_resource_access != Some(true) {
+        check_author_keeps_access(&document, call.caller, &input.resource_arn)?;
+    }
     let has_denials = document.has_denials();
-    let changed_ms = match resource.policy.latest() {
+    let changed_ms = match resource.policy.revisions.latest() {
         Some(latest)
             if latest
                 .document
@@ -54,6 +57,7 @@ pub(crate) fn get_resource_policy(
 ) -> Result<GetResourcePolicyOutput, ServiceError> {
     match find_resource(service, call, &input.resource_arn)?
         .policy
+        .revisions
         .visible(call.now_us)
     {
         Some(revision) if revision.document.is_some() => Ok(GetResourcePolicyOutput {
@@ -88,7 +92,7 @@ struct Resource<'a> {
 impl Resource<'_> {
     /// The id of the attached policy's latest revision, which GetResourcePolicy may not show yet.
     fn revision_id(&self) -> Option<String> {
-        let latest = self.policy.latest().as_ref()?;
+        let latest = self.policy.revisions.latest().as_ref()?;
         latest
             .document
             .is_some()
@@ -145,7 +149,7 @@ fn find_resource<'a>(
     } else if table.stream_arn().as_deref() == Some(resource_arn) {
         &mut table.stream_policy
     } else {
-        return Err(stream_not_found(resource_arn));
+        return Err(arn_not_found(resource_arn));
     };
     Ok(Resource {
         table_name: &table.name,
@@ -164,6 +168,8 @@ fn store_revision(
 ) -> Result<i64, ServiceError> {
     let serial = service.next_serial();
     let visible_us = call.now_us + service.choices.policy_propagation_us(serial);
+    let mut enforced_us = visible_us;
+    let later_change_us = call.now_us + service.choices.policy_enforcement_us(serial);
     let throttling = service.throttling();
     let resource = find_resource(service, call, resource_arn)?;
     let name = resource.table_name;
@@ -171,7 +177,7 @@ fn store_revision(
         return Err(in_use_error(&format!("Table is being deleted: {name}")));
     }
     let mut changed_ms = call.now_us / MILLISECOND_US;
-    if let Some(previous) = resource.policy.latest() {
+    if let Some(previous) = resource.policy.revisions.latest() {
         let next_change_allowed_ms = previous.changed_ms + CHANGE_INTERVAL_MS;
         if throttling == Throttling::Observed && changed_ms < next_change_allowed_ms {
             let message = format!(
@@ -181,15 +187,21 @@ fn store_revision(
             );
             return Err(ServiceError::new(ErrorCode::ThrottlingException, message));
         }
+        enforced_us = later_change_us;
         // Revisions must differ even if the clock stands still.
         changed_ms = changed_ms.max(previous.changed_ms + 1);
     }
+    resource
+        .policy
+        .enforced
+        .change(call.now_us, enforced_us, document.clone());
     let revision = PolicyRevision {
         changed_ms,
         document,
     };
     resource
         .policy
+        .revisions
         .change(call.now_us, visible_us, Some(revision));
     service.schedule_status_change(visible_us);
     Ok(changed_ms)

@@ -3,7 +3,7 @@
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::restore::{RestoreTableFromBackupInput, RestoreTableFromBackupOutput};
 
-use super::backup_by_arn::{backup_not_found, parse_backup_arn};
+use super::backup_by_arn::{BackupArnFault, backup_not_found, parse_backup_arn};
 use super::start_restore::{RestorePlan, check_target_name_is_free, start_restore};
 use crate::caller::Caller;
 use crate::restore::{Overrides, restored_definition};
@@ -16,13 +16,18 @@ pub(crate) fn restore_table_from_backup(
     input: &RestoreTableFromBackupInput,
 ) -> Result<RestoreTableFromBackupOutput, ServiceError> {
     let target = &input.target_table_name;
-    let parsed_arn = parse_backup_arn(&input.backup_arn, call.caller)?;
-    let arn = parsed_arn.text;
-    if parsed_arn.region != call.caller.region && input.sse_specification_override.is_none() {
+    let parsed_arn = parse_backup_arn(&input.backup_arn, call.caller);
+    // Even a region that cannot exist is another one (AWS record 20.9 in `corpus/records`).
+    if matches!(parsed_arn, Ok(_) | Err(BackupArnFault::Part))
+        && input.backup_arn.split(':').nth(3) != Some(&call.caller.region)
+        && input.sse_specification_override.is_none()
+    {
         return Err(ServiceError::validation(
             "Invalid Request: sseSpecificationOverride must be provided for cross-region restores",
         ));
     }
+    let parsed_arn = parsed_arn?;
+    let arn = parsed_arn.text;
     let mut indexes = input.global_secondary_index_override.iter().flatten();
     if indexes.any(|index| index.warm_throughput.is_some()) {
         return Err(ServiceError::invalid_parameter(

@@ -7,7 +7,7 @@ use lookback_protocol::wire::restore::{
 };
 
 use super::start_restore::{RestorePlan, check_target_name_is_free, start_restore};
-use crate::arn::{Arn, is_resource_name};
+use crate::arn::{Arn, NAME_CHARS_MAX, is_resource_name};
 use crate::calendar::{iso_8601_shortest, iso_8601_shortest_ns};
 use crate::caller::Caller;
 use crate::restore::{Overrides, restored_definition};
@@ -107,7 +107,10 @@ pub(crate) fn restore_table_to_point_in_time(
     let plan = RestorePlan {
         definition: restored_definition(&table.definition, &overrides, call.caller)?,
         source: table.store,
-        snapshot: window.snapshot_at(restored_to_us),
+        snapshot: match requested_us {
+            Some(_) => window.snapshot_at(restored_to_us),
+            None => window.snapshot_since_enabling(restored_to_us),
+        },
         origin: RestoreOrigin {
             source_backup_arn: None,
             source_table_arn: table.arn.clone(),
@@ -136,6 +139,11 @@ fn source(input: &RestoreTableToPointInTimeInput, caller: &Caller) -> Result<Sou
             name: name.clone(),
         }),
         (None, Some(text)) => {
+            if Arn::parse(text).is_some_and(|arn| arn.table.len() > NAME_CHARS_MAX) {
+                return Err(ServiceError::validation(
+                    "Invalid Request: Invalid TableArn: Invalid Table ARN",
+                ));
+            }
             let arn = Arn::parse(text)
                 .filter(|arn| arn.is_valid_for(caller) && is_resource_name(arn.table))
                 .ok_or_else(|| ServiceError::validation("sourceTableArn is not a valid ARN"))?;
@@ -176,12 +184,17 @@ fn validate_restore_time(
     if (earliest_us..=now_us).contains(&rounded_us) {
         return Ok(rounded_us);
     }
+    // DynamoDB's times end at 64 bits of milliseconds (record 19.16), and the model's at as many microseconds.
+    let requested_ns = match requested_us {
+        i64::MAX => i128::from(i64::MAX) * 1_000_000,
+        _ => i128::from(rounded_us) * 1_000,
+    };
     Err(ServiceError::new(
         ErrorCode::InvalidRestoreTimeException,
         format!(
             "RestoreDateTime '{}' must be within EarliestRestorableDateTime '{}' and LatestRestorableDateTime '{}' for \
              table '{table}'",
-            iso_8601_shortest(rounded_us),
+            iso_8601_shortest_ns(requested_ns),
             iso_8601_shortest(earliest_us),
             iso_8601_shortest_ns(window.latest_for_error_ns(now_us, nanosecond_digits))
         ),

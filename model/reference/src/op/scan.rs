@@ -12,24 +12,26 @@ use lookback_protocol::wire::values_from_wire;
 
 use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
-use super::item_call::reject_unused_placeholders;
-use super::page::{CapacityOptions, Filtering, FilteringInput, Selection, TableOrIndex, read_page};
+use super::item_call::{check_keys_are_read_whole, reject_unused_placeholders};
+use super::page::{
+    CapacityOptions, Filtering, FilteringInput, Partitions, Selection, TableOrIndex, read_page,
+};
 use super::query::items_in_range;
 use crate::service::{Call, Service, internal_error};
 use crate::storage::{Segment, Store};
 use crate::table::Billing;
-use crate::tenant::table_name;
+use crate::tenant::item_table_name;
 
 /// The number of partitions of a new on-demand table, inferred from the four capacity units that a Scan of such a table
 /// consumes (AWS record 17.8 in `corpus/records`).
-const ON_DEMAND_PARTITIONS: u8 = 4;
+const ON_DEMAND_PARTITIONS: u32 = 4;
 
 pub(crate) fn scan(
     service: &mut Service,
     call: &Call<'_>,
     input: ScanInput,
 ) -> Result<ScanOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = item_table_name(&input.table_name, call.caller)?;
     let operator = input.conditional_operator.as_deref();
     check_not_mixed(
         &[
@@ -75,20 +77,11 @@ pub(crate) fn scan(
         call.now_us,
     )?;
     let selection = Selection::new(source, input.select.as_deref(), requested)?;
-    let table_key = definition.schema.attributes();
-    let is_dereferenced = |name: &str| {
-        filter
-            .as_ref()
-            .is_some_and(|filter| filter.looks_inside(name))
-    };
-    if let Some(key) = table_key.into_iter().find(|key| is_dereferenced(&key.name)) {
-        return Err(ServiceError::validation(format!(
-            "Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: Key: {}",
-            key.name
-        )));
-    }
-    let index_for_errors = definition.indexes().next();
-    let cursor = Cursor::parse(input.exclusive_start_key, source, index_for_errors)?;
+    check_keys_are_read_whole(&definition, |name| {
+        filter.as_ref().is_some_and(|it| it.looks_inside(name))
+    })?;
+    let start = input.exclusive_start_key;
+    let cursor = start.map(|it| Cursor::of_scan(it, source)).transpose()?;
     if let (Some(segment), Some(cursor)) = (segment, &cursor) {
         validate_start_key(segment, cursor, source.schema().hash)?;
     }
@@ -98,20 +91,34 @@ pub(crate) fn scan(
     if let Some(index) = source.index {
         store.catch_up_index(&index.name, call.now_us);
     }
+    let is_in_hash_order = store.is_scanned_in_hash_order();
     let mut stale = is_stale.then(|| store.stale_copy(&KeyRange::all(), call.now_us));
     let store = stale.as_mut().unwrap_or(store);
-    let items = match segment.filter(|it| it.total > 1) {
-        Some(segment) => items_in_segment(store, source, segment, cursor.as_ref())?,
-        None => items_in_range(store, source, KeyRange::all(), cursor.as_ref(), true)?,
+    let segment = segment.unwrap_or(Segment::WHOLE);
+    let hash_attributes = source.schema().hash;
+    let (items, partitions) = if is_in_hash_order || segment.total > 1 {
+        let items = items_in_segment(store, source, segment, cursor.as_ref())?;
+        let start = cursor.as_ref().map(Cursor::item);
+        (
+            items,
+            segment.partitions(ON_DEMAND_PARTITIONS, start, hash_attributes),
+        )
+    } else {
+        let items = items_in_range(store, source, KeyRange::all(), cursor.as_ref(), true)?;
+        (items, 0..=0)
     };
-    let scans_whole_table = source.index.is_none() && segment.is_none() && cursor.is_none();
     let capacity = CapacityOptions {
         table: name,
         detail: CapacityDetail::parse(input.return_consumed_capacity.as_deref()),
         read_mode: ReadMode::from_consistent_read(input.consistent_read),
         partitions: match definition.billing {
-            Billing::PayPerRequest if scans_whole_table => ON_DEMAND_PARTITIONS,
-            _ => 1,
+            Billing::PayPerRequest if partitions.start() < partitions.end() => {
+                Partitions::Several {
+                    visited: partitions,
+                    total: ON_DEMAND_PARTITIONS,
+                }
+            }
+            _ => Partitions::One,
         },
     };
     let page = read_page(items, source, filter.as_ref(), &selection, limit, &capacity);

@@ -1,6 +1,7 @@
 //! TagResource, UntagResource and ListTagsOfResource (clauses `TAG-*` in `corpus/clauses`).
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::NoMembers;
@@ -10,7 +11,8 @@ use lookback_protocol::wire::tag::{
 
 use super::next_token::NextTokens;
 use super::update_table::in_use_error;
-use crate::arn::Arn;
+use crate::Throttling;
+use crate::arn::{Arn, is_resource_name};
 use crate::caller::Caller;
 use crate::service::{Call, Service};
 use crate::table::Tags;
@@ -18,19 +20,23 @@ use crate::tenant::access_denied;
 
 /// The maximum number of tags per table (TAG-002).
 const TAGS_MAX: usize = 50;
+/// The lengths of a tag's key and value (TAG-002).
+const KEY_CHARS: RangeInclusive<usize> = 1..=128;
+const VALUE_CHARS: RangeInclusive<usize> = 0..=256;
 
 pub(crate) fn tag_resource(
     service: &mut Service,
     call: &Call<'_>,
     input: &TagResourceInput,
 ) -> Result<NoMembers, ServiceError> {
+    check_arn_prefix(&input.resource_arn)?;
     if input.tags.is_empty() {
-        // TAG-006. No record has the message.
-        return Err(ServiceError::validation("Tags must hold at least one tag").citing("TAG-006"));
+        let text = "Atleast one Tag needs to be provided as Input.";
+        return Err(ServiceError::validation(text).citing("TAG-006"));
     }
     let serial = service.next_serial();
     let visible_us = call.now_us + service.choices.tag_propagation_us(serial);
-    let resource_tags = tags_of(service, call, &input.resource_arn, Access::Change)?;
+    let resource_tags = changeable_tags(service, call, &input.resource_arn)?;
     let tags = merge_and_validate_tags(resource_tags.latest(), &input.tags)?;
     resource_tags.change(call.now_us, visible_us, tags);
     service.schedule_status_change(visible_us);
@@ -42,14 +48,37 @@ pub(crate) fn untag_resource(
     call: &Call<'_>,
     input: &UntagResourceInput,
 ) -> Result<NoMembers, ServiceError> {
+    check_arn_prefix(&input.resource_arn)?;
+    if input.tag_keys.is_empty() {
+        let text = "Atleast one Tag Key needs to be provided as Input.";
+        return Err(ServiceError::validation(text).citing("TAG-006"));
+    }
+    for key in &input.tag_keys {
+        check_tag_length("Key", key, KEY_CHARS)?;
+    }
     let serial = service.next_serial();
     let visible_us = call.now_us + service.choices.tag_propagation_us(serial);
-    let resource_tags = tags_of(service, call, &input.resource_arn, Access::Change)?;
+    let resource_tags = changeable_tags(service, call, &input.resource_arn)?;
     let mut tags = resource_tags.latest().clone();
     tags.retain(|key, _| !input.tag_keys.contains(key));
     resource_tags.change(call.now_us, visible_us, tags);
     service.schedule_status_change(visible_us);
     Ok(NoMembers {})
+}
+
+/// The tags of a resource, unless an earlier change is still under way (AWS record 16.68 in `corpus/records`).
+fn changeable_tags<'s>(
+    service: &'s mut Service,
+    call: &Call<'_>,
+    arn: &str,
+) -> Result<&'s mut Tags, ServiceError> {
+    let is_limited = service.throttling() == Throttling::Observed;
+    let tags = tags_of(service, call, arn, Access::Change)?;
+    if is_limited && tags.is_pending(call.now_us) {
+        let text = "Subscriber limit exceeded: Table tags are being updated";
+        return Err(ServiceError::new(ErrorCode::LimitExceededException, text));
+    }
+    Ok(tags)
 }
 
 pub(crate) fn list_tags_of_resource(
@@ -106,12 +135,13 @@ pub(crate) fn merge_and_validate_tags(
                 tag.key
             )));
         }
-        for (field, text) in [("Key", &tag.key), ("Value", &tag.value)] {
+        for (field, text, length) in [
+            ("Key", &tag.key, KEY_CHARS),
+            ("Value", &tag.value, VALUE_CHARS),
+        ] {
+            check_tag_length(field, text, length)?;
             if !text.chars().all(is_tag_character) {
-                return Err(ServiceError::validation(format!(
-                    "The Tag {field} provided is invalid, {field}: {text}"
-                ))
-                .citing("TAG-004"));
+                return Err(invalid_tag(field, text).citing("TAG-004"));
             }
         }
         if tag.key.to_ascii_lowercase().starts_with("aws:") {
@@ -130,6 +160,23 @@ pub(crate) fn merge_and_validate_tags(
         .citing("TAG-002"));
     }
     Ok(tags)
+}
+
+fn check_tag_length(
+    field: &str,
+    text: &str,
+    length: RangeInclusive<usize>,
+) -> Result<(), ServiceError> {
+    match length.contains(&text.encode_utf16().count()) {
+        true => Ok(()),
+        false => Err(invalid_tag(field, text).citing("TAG-002")),
+    }
+}
+
+fn invalid_tag(field: &str, text: &str) -> ServiceError {
+    ServiceError::validation(format!(
+        "The Tag {field} provided is invalid, {field}: {text}"
+    ))
 }
 
 /// Unicode letters, digits and spaces, and some punctuation (TAG-004).
@@ -163,12 +210,16 @@ fn tags_of<'a>(
     if arn.account != call.caller.account {
         return Err(access_denied());
     }
-    if arn.region != call.caller.region {
-        return Err(invalid_resource_arn(resource));
+    if arn.region != call.caller.region || !is_resource_name(arn.table) {
+        return Err(ServiceError::validation(format!(
+            "Invalid TableArn: Invalid ResourceArn provided as input {resource}"
+        )));
     }
-    let table = service
-        .tenant(call.caller)
-        .table_for_tagging(arn.table, call.now_us)?;
+    let tenant = service.tenant(call.caller);
+    if !tenant.tables.contains_key(arn.table) {
+        return Err(arn_not_found(resource));
+    }
+    let table = tenant.table_for_tagging(arn.table, call.now_us)?;
     if arn.child.is_none() {
         // The tags of the stream can still be changed then (TAG-005).
         if access == Access::Change && table.deletion.is_some() {
@@ -182,7 +233,7 @@ fn tags_of<'a>(
     } else if table.stream_arn().as_deref() == Some(resource) {
         Ok(&mut table.stream_tags)
     } else {
-        Err(stream_not_found(resource))
+        Err(arn_not_found(resource))
     }
 }
 
@@ -199,7 +250,7 @@ pub(super) fn invalid_resource_arn(resource: &str) -> ServiceError {
     ServiceError::invalid_parameter(format_args!("Invalid resource Arn: {resource}"))
 }
 
-pub(super) fn stream_not_found(resource: &str) -> ServiceError {
+pub(super) fn arn_not_found(resource: &str) -> ServiceError {
     ServiceError::new(
         ErrorCode::ResourceNotFoundException,
         format!("Requested resource not found: ResourceArn: {resource} not found"),

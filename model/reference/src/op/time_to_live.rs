@@ -17,7 +17,7 @@ pub(crate) fn update_time_to_live(
     call: &Call<'_>,
     input: &UpdateTimeToLiveInput,
 ) -> Result<UpdateTimeToLiveOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     let serial = service.next_serial();
     let locked_until_us = call.now_us + service.choices.ttl_change_interval_us(serial);
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
@@ -81,7 +81,7 @@ pub(crate) fn describe_time_to_live(
     call: &Call<'_>,
     input: &DescribeTimeToLiveInput,
 ) -> Result<DescribeTimeToLiveOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let name = table_name(&input.table_name, call.caller)?;
     let table = service
         .tenant(call.caller)
         .table_for_settings(name, call.now_us)?;

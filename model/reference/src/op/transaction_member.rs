@@ -7,8 +7,8 @@ use lookback_protocol::expression::{Condition, Placeholders, Update};
 use lookback_protocol::item_op::{Guard, ItemRules, TOO_LARGE, delete, get, put, update};
 use lookback_protocol::key::Key;
 use lookback_protocol::value::{AttributeValue, ITEM_SIZE_BYTES_MAX, Item, item_size_bytes};
-use lookback_protocol::wire::item_from_wire;
 use lookback_protocol::wire::transaction::TransactWriteItem;
+use lookback_protocol::wire::{item_from_wire, values_from_wire};
 
 use super::item_call::{condition, validate_write_values};
 
@@ -61,6 +61,7 @@ pub(super) fn parse_member(wire: TransactWriteItem) -> Result<Member, ServiceErr
                 values: validate_write_values(
                     $wire.expression_attribute_names.as_ref(),
                     $wire.expression_attribute_values,
+                    values_from_wire,
                 )?,
                 names: $wire.expression_attribute_names,
                 item_on_failure: $wire.return_values_on_condition_check_failure.as_deref()
@@ -125,11 +126,12 @@ pub(super) struct Expressions<'a> {
 impl<'a> Expressions<'a> {
     pub fn parse(member: &'a Member) -> Result<Self, ServiceError> {
         let mut placeholders = Placeholders::new(member.names.as_ref(), member.values.as_ref())?;
+        // Unlike UpdateItem, a transaction reads the condition first (AWS record 23.6 in `corpus/records`).
+        let condition = condition(member.condition.as_deref(), &mut placeholders)?;
         let update = match &member.action {
             Action::Update(text) => Some(Update::parse(text, &mut placeholders)?),
             _ => None,
         };
-        let condition = condition(member.condition.as_deref(), &mut placeholders)?;
         // An action without expressions may have unused placeholders (AWS record 12.37 in `corpus/records`).
         if update.is_some() || condition.is_some() {
             placeholders.finish()?;
@@ -154,7 +156,7 @@ impl<'a> Expressions<'a> {
         match (&member.action, &self.update) {
             (Action::Put, _) => put::admit(rules, &member.item),
             (Action::Delete, _) => delete::admit(rules, &member.item),
-            (_, Some(update)) => update::validate_keys(rules, &member.item, update),
+            (_, Some(update)) => update::admit(rules, &member.item, update),
             (_, None) => get::admit(rules, &member.item),
         }
     }

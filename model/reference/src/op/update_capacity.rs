@@ -11,8 +11,8 @@ use lookback_protocol::wire::table::UpdateTableInput;
 use super::update_table::index_changes;
 use crate::quotas::{check_decrease_quota, check_on_demand_switch_quota};
 use crate::table::{
-    Billing, Definition, IndexChange, Status, Table, Throughput, check_throughput_limit,
-    index_throughput, on_demand_limits, table_throughput,
+    Billing, Definition, IndexChange, Status, Table, Throughput, changed_on_demand_limits,
+    check_throughput_limit, index_throughput, table_throughput,
 };
 
 /// Changes the billing mode and the capacity of the table, and of its global indexes if the mode changes.
@@ -76,9 +76,9 @@ pub(super) fn change_billing(
             };
         }
     }
-    if input.on_demand_throughput.is_some() {
-        definition.on_demand =
-            on_demand_limits(Some("table"), billing, input.on_demand_throughput.as_ref())?;
+    if let Some(given) = &input.on_demand_throughput {
+        let current = definition.on_demand.as_ref();
+        definition.on_demand = changed_on_demand_limits("table", billing, current, given)?;
     }
     Ok(())
 }

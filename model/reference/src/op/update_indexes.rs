@@ -9,7 +9,8 @@ use lookback_protocol::wire::table::{AttributeDefinition, UpdateTableInput};
 use crate::storage::IndexStore;
 use crate::table::{
     Billing, Definition, GLOBAL_INDEXES_MAX, GlobalIndex, Table, attribute_types,
-    global_key_schema, index, index_throughput, new_index_on_demand_limits, on_demand_limits,
+    changed_on_demand_limits, check_definition_count, global_key_schema, index, index_throughput,
+    new_index_on_demand_limits,
 };
 
 /// Each entry must have exactly one action, and each index at most one entry.
@@ -22,16 +23,40 @@ pub(super) fn check_one_action_per_index(
         let created = update.create.as_ref().map(|action| &action.index_name);
         let deleted = update.delete.as_ref().map(|action| &action.index_name);
         let mut requested = [updated, created, deleted].into_iter().flatten();
-        let (Some(name), None) = (requested.next(), requested.next()) else {
+        let Some(name) = requested.next() else {
             return Err(ServiceError::invalid_parameter(
-                "Each GlobalSecondaryIndexUpdate must have exactly one of Update, Create and Delete",
-            ).citing("API-022"));
+                "One of GlobalSecondaryIndexUpdate.Update, GlobalSecondaryIndexUpdate.Create, \
+                 GlobalSecondaryIndexUpdate.Delete must not be null",
+            )
+            .citing("API-022"));
         };
+        if requested.next().is_some() {
+            return Err(ServiceError::invalid_parameter(
+                "Only one global secondary index action is allowed per GlobalSecondaryIndexUpdate object",
+            ).citing("API-022"));
+        }
         if !names.insert(name) {
             return Err(ServiceError::invalid_parameter(format_args!(
                 "Only one global secondary index update per index is allowed simultaneously. Index: {name}"
             )).citing("API-022"));
         }
+    }
+    Ok(())
+}
+
+/// A request that creates an index must have definitions, which is checked before the table is looked for (AWS record
+/// 23.9 in `corpus/records`).
+pub(super) fn check_new_indexes_are_defined(input: &UpdateTableInput) -> Result<(), ServiceError> {
+    let updates = input.global_secondary_index_updates.iter().flatten();
+    for create in updates.filter_map(|update| update.create.as_ref()) {
+        let Some(definitions) = &input.attribute_definitions else {
+            return Err(ServiceError::invalid_parameter(format_args!(
+                "AttributeDefinitions is not specified for index: {}",
+                create.index_name
+            ))
+            .citing("VALIDATION-026"));
+        };
+        check_definition_count(&create.key_schema, definitions)?;
     }
     Ok(())
 }
@@ -179,12 +204,12 @@ pub(super) fn change_indexes(
                     change.provisioned_throughput.as_ref(),
                 )?;
             }
-            if change.on_demand_throughput.is_some() {
-                global.on_demand = on_demand_limits(
-                    Some(&format!("index {}", change.index_name)),
-                    billing,
-                    change.on_demand_throughput.as_ref(),
-                )?;
+            if let Some(given) = &change.on_demand_throughput {
+                let (resource, current) = (
+                    format!("index {}", change.index_name),
+                    global.on_demand.as_ref(),
+                );
+                global.on_demand = changed_on_demand_limits(&resource, billing, current, given)?;
             }
         }
     }

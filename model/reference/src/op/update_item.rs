@@ -9,7 +9,7 @@ use lookback_protocol::expression::{Condition, Placeholders, Update};
 use lookback_protocol::item_op::{Guard, ReturnValues, UPDATED_TOO_LARGE, update};
 use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::item::{UpdateItemInput, UpdateItemOutput};
-use lookback_protocol::wire::{AnswerItem, WireItem, item_from_wire};
+use lookback_protocol::wire::{AnswerItem, WireItem, item_from_wire, update_values_from_wire};
 
 use super::item_call::{
     RequestedMetrics, TargetTable, condition, reject_unused_placeholders, validate_write_values,
@@ -39,7 +39,7 @@ impl ValidatedUpdate {
         }
         Ok(Self {
             legacy: legacy.read(update, condition)?,
-            values: validate_write_values(names, values)?,
+            values: validate_write_values(names, values, update_values_from_wire)?,
             key: item_from_wire(key)?,
         })
     }

@@ -2,7 +2,8 @@
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::index::UpdateGlobalSecondaryIndexAction;
-use lookback_protocol::wire::table::{UpdateTableInput, UpdateTableOutput};
+use lookback_protocol::wire::table::{TableDescription, UpdateTableInput, UpdateTableOutput};
+use lookback_protocol::wire::throughput::OnDemandThroughput;
 
 use super::describe_table::description;
 use super::update_capacity::{
@@ -11,8 +12,8 @@ use super::update_capacity::{
 };
 use super::update_combinations::check_combination;
 use super::update_indexes::{
-    IndexTimes, cancels_index_in_progress, change_indexes, check_one_action_per_index,
-    check_single_online_change,
+    IndexTimes, cancels_index_in_progress, change_indexes, check_new_indexes_are_defined,
+    check_one_action_per_index, check_single_online_change,
 };
 use crate::promises::rate_limits::Throttling;
 use crate::quotas::{
@@ -20,17 +21,20 @@ use crate::quotas::{
 };
 use crate::service::{Call, Service};
 use crate::table::{
-    Definition, Policy, Status, Table, Tags, WarmThroughputTimes, check_table_class, encryption,
-    reject_replica_updates, reject_unsupported_update_parameters, stream,
+    Definition, Policy, Status, Table, Tags, WarmThroughputTimes, check_throughput_bounds,
+    encryption, reject_replica_updates, reject_unsupported_update_parameters, stream,
 };
 use crate::tenant::table_name;
 
 pub(crate) fn update_table(
     service: &mut Service,
     call: &Call<'_>,
-    input: &UpdateTableInput,
+    mut input: UpdateTableInput,
 ) -> Result<UpdateTableOutput, ServiceError> {
-    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    // The undocumented TableThroughputMode is another name for BillingMode (AWS record 23.9 in `corpus/records`).
+    input.billing_mode = input.billing_mode.or(input.table_throughput_mode.take());
+    let input = &input;
+    let name = table_name(&input.table_name, call.caller)?;
     if changes_nothing(input) {
         return Err(ServiceError::validation(
             "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates, \
@@ -39,7 +43,7 @@ pub(crate) fn update_table(
              required",
         ));
     }
-    check_table_class(input.table_class.as_deref())?;
+    check_throughput_bounds(input.provisioned_throughput.as_ref())?;
     reject_unsupported_update_parameters(input)?;
     let updates = input
         .global_secondary_index_updates
@@ -48,6 +52,7 @@ pub(crate) fn update_table(
     check_one_action_per_index(updates)?;
     check_single_online_change(updates)?;
     check_combination(input, updates)?;
+    check_new_indexes_are_defined(input)?;
     let serial = service.next_serial();
     let updated_us = call.now_us + service.choices.table_update_us(serial);
     let backfill_us = call.now_us + service.choices.index_allocation_us(serial);
@@ -193,9 +198,40 @@ pub(crate) fn update_table(
     if let Some(encryption) = new_encryption {
         service.note_key(call.caller, &encryption.key_arn);
     }
+    let mut description = description(service, call, name)?;
+    show_removed_limits(&mut description, input);
     Ok(UpdateTableOutput {
-        table_description: Some(description(service, call, name)?),
+        table_description: Some(description),
     })
+}
+
+/// The response repeats the -1 by which the request has removed an on-demand maximum (record 23.9).
+fn show_removed_limits(description: &mut TableDescription, input: &UpdateTableInput) {
+    let show = |shown: &mut Option<OnDemandThroughput>, given: &Option<OnDemandThroughput>| {
+        let Some(given) = given else { return };
+        let shown = shown.get_or_insert_default();
+        shown.max_read_request_units = shown
+            .max_read_request_units
+            .or(given.max_read_request_units);
+        shown.max_write_request_units = shown
+            .max_write_request_units
+            .or(given.max_write_request_units);
+    };
+    show(
+        &mut description.on_demand_throughput,
+        &input.on_demand_throughput,
+    );
+    for index in description.global_secondary_indexes.iter_mut().flatten() {
+        let is_its = |change: &&UpdateGlobalSecondaryIndexAction| {
+            index.index_name.as_ref() == Some(&change.index_name)
+        };
+        if let Some(change) = index_changes(input).find(is_its) {
+            show(
+                &mut index.on_demand_throughput,
+                &change.on_demand_throughput,
+            );
+        }
+    }
 }
 
 /// Whether a request asks for no change at all (TABLE-009).

@@ -26,8 +26,8 @@ pub enum Throttling {
     /// The documented requests per second, and the documented quotas that AWS was
     /// never seen to enforce: concurrent table operations and the number of tables.
     Documented,
-    /// Only the limits observed on the live service: its rates on one connection, and
-    /// 15 seconds between changes of deletion protection or of a resource policy.
+    /// Only the limits observed on the live service: its rates on one connection, 15 seconds
+    /// between changes of deletion protection or of a resource policy, and one change of tags at a time.
     Observed,
 }
 

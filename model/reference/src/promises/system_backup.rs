@@ -73,7 +73,7 @@ fn system_backup(
     lifetime_days: i64,
     [totals, refreshed]: [ItemTotals; 2],
 ) -> Backup {
-    let created_us = truncate_to_milliseconds(deletion.requested_us);
+    let created_us = truncate_to_milliseconds(deletion.system_backup_created_us);
     let mut source = SourceTable::capture(table, Arc::clone(&table.definition), totals);
     source.features_recorded = false;
     Backup {

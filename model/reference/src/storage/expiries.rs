@@ -26,6 +26,16 @@ impl Storage {
         self.change(id, |store| store.commit(at, key, item))
     }
 
+    /// See [`Store::repeat_writes_after`].
+    pub fn repeat_writes_after(
+        &mut self,
+        id: StoreId,
+        instant_us: i64,
+        next: &mut Position,
+    ) -> Position {
+        self.change(id, |store| store.repeat_writes_after(instant_us, next))
+    }
+
     /// Enables TTL. An item is deleted `lag` after the time in its `attribute`.
     pub fn enable_ttl(&mut self, id: StoreId, attribute: String, since_us: i64, lag: Lag) {
         self.change(id, |store| store.enable_ttl(attribute, since_us, lag));

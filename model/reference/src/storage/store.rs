@@ -55,6 +55,9 @@ use crate::table::Window;
 /// How many versions each write examines for garbage collection. A write adds only one, so collection keeps up.
 const VERSIONS_SWEPT_PER_WRITE: usize = 2;
 
+/// The most items that the first Scan of a table sorts by their hashes.
+const HASH_ORDER_ITEMS_MAX: u64 = 1000;
+
 /// The versions of all items of one table.
 #[derive(Debug, Default)]
 pub(crate) struct Store {
@@ -69,6 +72,8 @@ pub(crate) struct Store {
     write_log: WriteLog,
     indexes: Vec<IndexStore>,
     hash_order: Option<HashOrder<Key>>,
+    /// See [`Self::is_scanned_in_hash_order`]. `None` until the first Scan.
+    is_scanned_in_hash_order: Option<bool>,
     /// Dropped indexes, orders and TTL queues that are being freed.
     discarded: Vec<Discarded>,
     created_us: i64,
@@ -114,6 +119,13 @@ impl Store {
     ) -> impl DoubleEndedIterator<Item = (&'s Key, &'s Arc<Item>)> + use<'s> {
         let items = self.live_items.range::<[u8], _>(range.bounds());
         items.filter_map(|(key, chain)| Some((key, chain.latest()?)))
+    }
+
+    /// Whether a Scan without segments has DynamoDB's order, which is not promised. Sorting a large table would stall
+    /// the server, so one that is large at its first Scan keeps the order of its keys, for all later pages too.
+    pub fn is_scanned_in_hash_order(&mut self) -> bool {
+        let is_small = self.live_totals.items <= HASH_ORDER_ITEMS_MAX;
+        *self.is_scanned_in_hash_order.get_or_insert(is_small)
     }
 
     /// The live items of a segment, after the one with this key and these key attributes.

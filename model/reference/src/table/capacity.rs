@@ -8,6 +8,26 @@ use super::definition::{Billing, Throughput};
 /// The default limit on capacity units per table.
 pub(crate) const TABLE_UNITS_MAX: i64 = 40_000;
 
+/// The most capacity units that a request may name, whatever the limit of its account is.
+const REQUEST_UNITS_MAX: i64 = 1_000_000_000_000;
+
+/// Rejects a capacity that no table can have (AWS record 23.9 in `corpus/records`).
+pub(crate) fn check_throughput_bounds(
+    given: Option<&ProvisionedThroughput>,
+) -> Result<(), ServiceError> {
+    let Some(given) = given else { return Ok(()) };
+    for (name, units) in [
+        ("ReadCapacityUnits", given.read_capacity_units),
+        ("WriteCapacityUnits", given.write_capacity_units),
+    ] {
+        if units > REQUEST_UNITS_MAX {
+            let text = format!("Given value {units} for {name} is out of bounds");
+            return Err(ServiceError::validation(text).citing("TABLE-023"));
+        }
+    }
+    Ok(())
+}
+
 /// Checks the capacity against the per-table limit of the account.
 ///
 /// # Errors
@@ -94,6 +114,25 @@ pub(crate) fn on_demand_limits(
     Ok(has_limit.then_some(limits))
 }
 
+/// Like [`on_demand_limits`], for UpdateTable, which keeps a limit that the request leaves out (record 23.9).
+pub(crate) fn changed_on_demand_limits(
+    resource: &str,
+    billing: Billing,
+    current: Option<&OnDemandThroughput>,
+    given: &OnDemandThroughput,
+) -> Result<Option<OnDemandThroughput>, ServiceError> {
+    let current = current.cloned().unwrap_or_default();
+    let merged = OnDemandThroughput {
+        max_read_request_units: given
+            .max_read_request_units
+            .or(current.max_read_request_units),
+        max_write_request_units: given
+            .max_write_request_units
+            .or(current.max_write_request_units),
+    };
+    on_demand_limits(Some(resource), billing, Some(&merged))
+}
+
 /// Like [`on_demand_limits`], for a global index that is being created. It has no limit that -1 could remove (AWS
 /// record 22.27 in `corpus/records`).
 pub(crate) fn new_index_on_demand_limits(
@@ -115,6 +154,7 @@ pub(crate) fn index_throughput(
     billing: Billing,
     given: Option<&ProvisionedThroughput>,
 ) -> Result<Throughput, ServiceError> {
+    check_throughput_bounds(given)?;
     match (billing, given) {
         (Billing::Provisioned, Some(throughput)) => Ok(throughput.into()),
         (Billing::Provisioned, None) => Err(ServiceError::invalid_parameter(format_args!(

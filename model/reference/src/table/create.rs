@@ -1,19 +1,24 @@
 //! Validates a CreateTable request and converts it to table settings.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use indexmap::IndexMap;
 use lookback_protocol::error::ServiceError;
+use lookback_protocol::java;
 use lookback_protocol::key::{IndexKeySchema, KeySchema, KeyType};
 use lookback_protocol::wire::index::{GlobalSecondaryIndex, LocalSecondaryIndex, Projection};
-use lookback_protocol::wire::table::{AttributeDefinition, CreateTableInput, StreamSpecification};
+use lookback_protocol::wire::table::{
+    AttributeDefinition, CreateTableInput, KeySchemaElement, StreamSpecification,
+};
+use rustc_hash::FxBuildHasher;
 
 use super::capacity::{
-    index_throughput, new_index_on_demand_limits, on_demand_limits, table_throughput,
+    check_throughput_bounds, index_throughput, new_index_on_demand_limits, on_demand_limits,
+    table_throughput,
 };
 use super::definition::{Billing, Definition, GlobalIndex, Index};
 use super::encryption::encryption;
-use super::key_schema::{global_key_schema, key_schema};
-use super::name_set::format_name_set;
+use super::key_schema::{check_distinct_names, global_key_schema, key_schema};
 use crate::caller::Caller;
 
 /// The maximum number of local indexes (TABLE-007).
@@ -23,27 +28,34 @@ pub(crate) const GLOBAL_INDEXES_MAX: usize = 20;
 /// The maximum number of non-key attributes of one table, summed over its INCLUDE projections (VALIDATION-028).
 const NON_KEY_ATTRIBUTES_MAX: usize = 100;
 
-/// The type of each key attribute, by name.
-pub(super) type AttributeTypes = BTreeMap<String, KeyType>;
+/// The type of each key attribute, by name and in the order of the request.
+pub(super) type AttributeTypes = IndexMap<String, KeyType, FxBuildHasher>;
 
 impl Definition {
     /// Reads the settings out of a CreateTable request.
     pub fn from_create(input: &CreateTableInput, caller: &Caller) -> Result<Self, ServiceError> {
+        // The API model lets a replica leave out both.
+        let missing = |path| {
+            ServiceError::violation(None, path, "Member must not be null").citing("VALIDATION-026")
+        };
+        let elements = input
+            .key_schema
+            .as_deref()
+            .ok_or_else(|| missing("keySchema"))?;
+        let definitions = input.attribute_definitions.as_deref();
+        let definitions = definitions.ok_or_else(|| missing("attributeDefinitions"))?;
         let billing = input
             .billing_mode
-            .as_deref()
-            .map_or(Billing::Provisioned, Billing::from_name);
+            .as_ref()
+            .or(input.table_throughput_mode.as_ref());
+        let billing = billing.map_or(Billing::Provisioned, |it| Billing::from_name(it));
+        check_throughput_bounds(input.provisioned_throughput.as_ref())?;
         let throughput = table_throughput(billing, input.provisioned_throughput.as_ref())?;
         let on_demand =
             on_demand_limits(Some("table"), billing, input.on_demand_throughput.as_ref())?;
-        let types = attribute_types(input.attribute_definitions.as_deref().unwrap_or_default())?;
-        let elements = input.key_schema.as_deref().unwrap_or_default();
-        if elements.len() > types.len() {
-            return Err(ServiceError::validation(
-                "Invalid KeySchema: Some index key attribute have no definition",
-            )
-            .citing("VALIDATION-026"));
-        }
+        check_definition_count(elements, definitions)?;
+        check_distinct_names(elements)?;
+        let types = attribute_types(definitions)?;
         let schema = key_schema(elements, &types)?;
         let local = input.local_secondary_indexes.as_deref();
         let global = input.global_secondary_indexes.as_deref();
@@ -120,18 +132,35 @@ impl Definition {
             .map(|definition| definition.attribute_name.as_str());
         Err(ServiceError::invalid_parameter(format_args!(
             "Some AttributeDefinitions are not used. AttributeDefinitions: {}, keys used: {}",
-            format_name_set(types.keys().map(String::as_str)),
-            format_name_set(used)
+            format_definitions(types),
+            java::format_set(used, java::BUCKETS_DEFAULT)
         ))
         .citing("VALIDATION-026"))
     }
+}
+
+/// Rejects a key schema that has more elements than the request has definitions.
+pub(crate) fn check_definition_count(
+    elements: &[KeySchemaElement],
+    definitions: &[AttributeDefinition],
+) -> Result<(), ServiceError> {
+    if elements.len() > definitions.len() {
+        let text = "Invalid KeySchema: Some index key attribute have no definition";
+        return Err(ServiceError::validation(text).citing("VALIDATION-026"));
+    }
+    Ok(())
+}
+
+/// The names of the definitions as a message lists them, from a hash table that is no larger than they need.
+pub(super) fn format_definitions(types: &AttributeTypes) -> String {
+    java::format_set(types.keys().map(String::as_str), 1)
 }
 
 /// Maps each name in AttributeDefinitions to its type, and rejects duplicates.
 pub(crate) fn attribute_types(
     definitions: &[AttributeDefinition],
 ) -> Result<AttributeTypes, ServiceError> {
-    let mut types = AttributeTypes::new();
+    let mut types = AttributeTypes::default();
     for definition in definitions {
         let Some(kind) = KeyType::from_name(&definition.attribute_type) else {
             continue;
@@ -212,18 +241,18 @@ fn local_indexes(
     for wire in given {
         let name = &wire.index_name;
         let schema = key_schema(&wire.key_schema, types)?;
+        if schema.range.is_none() {
+            return Err(ServiceError::invalid_parameter(format_args!(
+                "Index KeySchema does not have a range key for index: {name}"
+            ))
+            .citing("TABLE-008"));
+        }
         if schema.hash != table.hash {
             return Err(ServiceError::invalid_parameter(format_args!(
                 "Index KeySchema does not have the same leading hash key as table KeySchema for index: {name}. index \
                  hash key: {}, table hash key: {}",
                 schema.hash.name, table.hash.name
             )).citing("TABLE-008"));
-        }
-        if schema.range.is_none() {
-            return Err(ServiceError::invalid_parameter(format_args!(
-                "Index KeySchema does not have a range key for index: {name}"
-            ))
-            .citing("TABLE-008"));
         }
         indexes.push(index(name, schema.into(), &wire.projection)?);
     }
@@ -263,18 +292,6 @@ fn global_indexes(
             })
         })
         .collect()
-}
-
-/// Validates TableClass (TABLE-020). The generic validation against the API model skips this parameter, because an
-/// invalid value has its own error message.
-pub(crate) fn check_table_class(given: Option<&str>) -> Result<(), ServiceError> {
-    match given {
-        None | Some("STANDARD" | "STANDARD_INFREQUENT_ACCESS") => Ok(()),
-        Some(_) => Err(ServiceError::validation(
-            "Invalid table-class parameter provided. Please try again with a valid table-class value: [STANDARD, \
-             STANDARD_INFREQUENT_ACCESS].",
-        ).citing("TABLE-020")),
-    }
 }
 
 /// The error for exceeding the limit on global indexes (TABLE-007).

@@ -94,13 +94,7 @@ pub(crate) struct GlobalIndex {
     pub removed_us: Option<i64>,
 }
 
-impl GlobalIndex {
-    /// Whether it was deleted before it became ACTIVE. Its keys are then gone at once (AWS record 21.11 in
-    /// `corpus/records`).
-    pub fn is_cancelled(&self) -> bool {
-        self.active_us == i64::MAX
-    }
-}
+impl GlobalIndex {}
 
 /// The settings of a table.
 #[derive(Clone, Debug, PartialEq)]
@@ -146,7 +140,7 @@ impl Definition {
     /// AttributeDefinitions: exactly the key attributes of the table and of its indexes (VALIDATION-026).
     pub fn attribute_definitions(&self) -> Vec<AttributeDefinition> {
         let mut kinds: BTreeMap<&str, KeyType> = BTreeMap::new();
-        let global = self.global_indexes.iter().filter(|it| !it.is_cancelled());
+        let global = self.global_indexes_not_being_deleted();
         let indexes = self.local_indexes.iter().chain(global.map(|it| &it.index));
         let indexes = indexes.map(|index| index.schema.as_attributes());
         for attribute in std::iter::once(self.schema.as_attributes())

@@ -47,6 +47,26 @@ pub(super) fn check_enforceable(policy: &AccessPolicy) -> Result<(), ServiceErro
     }
 }
 
+/// Rejects a policy that would keep its author from putting another one on this table or stream (AWS record 24.6 in
+/// `corpus/records`).
+pub(crate) fn check_author_keeps_access(
+    policy: &AccessPolicy,
+    caller: &Caller,
+    resource_arn: &str,
+) -> Result<(), ServiceError> {
+    let access = Access {
+        account: &caller.account,
+        role: None,
+        action: "dynamodb:PutResourcePolicy",
+        resources: &[resource_arn],
+    };
+    if policy.denies(&access) {
+        let text = "The new resource policy will not allow you to update the resource policy in the future.";
+        return Err(ServiceError::new(ErrorCode::AccessDeniedException, text));
+    }
+    Ok(())
+}
+
 /// Rejects a request if the policy of any table that it names denies it. The API model has already accepted `body`.
 pub(crate) fn authorize(
     service: &Service,
@@ -114,11 +134,8 @@ pub(crate) fn authorize_action(
         action: &format!("dynamodb:{action}"),
         resources: &[&resource],
     };
-    let revision = policy.visible(call.now_us).as_ref();
-    if revision
-        .and_then(|it| it.document.as_ref())
-        .is_some_and(|it| it.denies(&access))
-    {
+    let document = policy.enforced.visible(call.now_us).as_ref();
+    if document.is_some_and(|it| it.denies(&access)) {
         let message = denial_message(call.caller, access.action, &resource);
         return Err(ServiceError::new(ErrorCode::AccessDeniedException, message));
     }

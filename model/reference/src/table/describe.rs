@@ -113,14 +113,16 @@ impl Table {
         description
     }
 
-    /// A change of capacity is dated at once, but shows and counts only when it ends (records 16.52, 22.22). A switch to
-    /// provisioned capacity shows at once, and is dated as an increase only while it lasts (record 22.25).
+    /// A change of capacity is dated at once, but shows and counts only when it ends (records 16.52, 22.22). A switch of
+    /// the billing mode shows at once, and is dated as an increase or a decrease only while it lasts (records 22.25, 23.9).
     fn updating_throughput_description(&self, now_us: i64) -> ProvisionedThroughputDescription {
         let (changes, throughput) = (&self.throughput_changes, self.definition.throughput);
         let Some(before) = self.throughput_before else {
             let mut description = changes.describe(throughput, now_us);
-            if self.definition.billing == Billing::Provisioned {
-                description.last_increase_date_time = self.billing_switched_us.map(Timestamp);
+            let switched = self.billing_switched_us.map(Timestamp);
+            match self.definition.billing {
+                Billing::Provisioned => description.last_increase_date_time = switched,
+                Billing::PayPerRequest => description.last_decrease_date_time = switched,
             }
             return description;
         };
@@ -222,7 +224,8 @@ impl Table {
         let index = &global.index;
         let is_added_after_creation = global.active_us > self.active_us;
         let creating = now_us < global.active_us.max(self.active_us);
-        let is_defined = !global.is_cancelled();
+        // An index that is being deleted has lost its definition (record 24.4).
+        let is_defined = global.removed_us.is_none();
         let backfilling = (is_defined && is_added_after_creation && now_us < global.active_us)
             .then_some(now_us >= global.backfill_us);
         let is_backfilling = backfilling == Some(true);

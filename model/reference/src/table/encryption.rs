@@ -10,7 +10,7 @@ use crate::caller::Caller;
 const MANAGED_KEY_ALIAS: &str = "alias/aws/dynamodb";
 
 /// The end of the ARN of the key that AWS manages for DynamoDB in each account and region.
-pub(crate) const MANAGED_KEY: &str = "key/aws-managed-dynamodb";
+pub(crate) const MANAGED_KEY: &str = "key/00000000-0000-4000-8000-00000000dd0b";
 
 /// Validates an SSESpecification and resolves its KMS key. Without `Enabled` the AWS owned key is used, and the result
 /// is `None`. `Enabled` without a key id selects the AWS managed key (TABLE-025).

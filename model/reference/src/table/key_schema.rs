@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use lookback_protocol::error::ServiceError;
+use lookback_protocol::java;
 use lookback_protocol::key::{
     INDEX_KEY_ATTRIBUTES_MAX, IndexKeySchema, KeyAttribute, KeyAttributes, KeySchema,
 };
 use lookback_protocol::wire::table::KeySchemaElement;
 
-use super::create::AttributeTypes;
-use super::name_set::format_name_set;
+use super::create::{AttributeTypes, format_definitions};
 
 /// Validates the key schema of a table or a local index: one HASH element, then at most one RANGE element, each with an
 /// entry in AttributeDefinitions.
@@ -27,9 +27,7 @@ pub(super) fn key_schema(
         _ => return Err(too_long_error(elements, 2)),
     };
     let mut attributes = resolve_attributes(elements, types)?.into_iter();
-    if range.is_some_and(|range| range.attribute_name == hash.attribute_name) {
-        return Err(duplicate_key_name_error());
-    }
+    check_distinct_names(elements)?;
     if hash.key_type != "HASH" {
         return Err(first_key_not_hash_error());
     }
@@ -75,18 +73,7 @@ pub(crate) fn global_key_schema(
             .citing("TABLE-030"));
         }
     }
-    let names: BTreeSet<&str> = elements
-        .iter()
-        .map(|element| element.attribute_name.as_str())
-        .collect();
-    if names.len() < elements.len() {
-        return Err(match (hash, range) {
-            ([_], [_]) => duplicate_key_name_error(),
-            _ => ServiceError::validation(
-                "The KeySchema contains multiple key attributes with the same name",
-            ),
-        });
-    }
+    check_distinct_names(elements)?;
     let range = attributes.split_off(hash_key_count);
     Ok(IndexKeySchema {
         hash: attributes,
@@ -126,8 +113,8 @@ fn resolve_attributes(
         let names = elements.iter().map(|element| element.attribute_name.as_str());
         ServiceError::invalid_parameter(format_args!(
             "Some index key attributes are not defined in AttributeDefinitions. Keys: {}, AttributeDefinitions: {}",
-            format_name_set(names),
-            format_name_set(types.keys().map(String::as_str))
+            java::format_set(names, java::BUCKETS_DEFAULT),
+            format_definitions(types)
         )).citing("VALIDATION-026")
     })
 }
@@ -137,11 +124,17 @@ fn first_key_not_hash_error() -> ServiceError {
         .citing("VALIDATION-026")
 }
 
-fn duplicate_key_name_error() -> ServiceError {
-    ServiceError::validation(
-        "Both the Hash Key and the Range Key element in the KeySchema have the same name",
-    )
-    .citing("VALIDATION-026")
+/// Rejects a key schema that names an attribute twice.
+pub(super) fn check_distinct_names(elements: &[KeySchemaElement]) -> Result<(), ServiceError> {
+    let names = BTreeSet::from_iter(elements.iter().map(|element| &element.attribute_name));
+    let text = match elements {
+        _ if names.len() == elements.len() => return Ok(()),
+        [first, second] if first.key_type != second.key_type => {
+            "Both the Hash Key and the Range Key element in the KeySchema have the same name"
+        }
+        _ => "The KeySchema contains multiple key attributes with the same name",
+    };
+    Err(ServiceError::validation(text).citing("VALIDATION-026"))
 }
 
 fn too_long_error(elements: &[KeySchemaElement], length_max: usize) -> ServiceError {

@@ -19,8 +19,9 @@ pub(crate) struct PointInTimeRecovery {
 pub(crate) struct Window {
     /// The lower bound of the window: the whole second in which recovery was enabled, or later if the period changed.
     since_us: i64,
-    /// The position in the commit log at which recovery was enabled. The window starts on the preceding whole second,
-    /// but no history before this position is kept.
+    /// The commits before this position give the items at the start of a new window, which may precede the enabling.
+    opened_at: Position,
+    /// The position in the commit log at which recovery was enabled.
     enabled_at: Position,
     /// How far the latest restorable time is behind the present (PITR-CFG-014).
     lag_us: i64,
@@ -36,8 +37,15 @@ impl PointInTimeRecovery {
     }
 
     /// Switches recovery on, or changes its period. A new window starts at the whole second of the request
-    /// (record 3.4). If `period_days` is `None`, an existing window keeps its period.
-    pub fn enable(&mut self, now: Position, period_days: Option<i64>, lag_us: i64) {
+    /// (record 3.4), but not before `table_ready_us` (record 24.5). If `period_days` is `None`, an existing window keeps
+    /// its period.
+    pub fn enable(
+        &mut self,
+        now: Position,
+        table_ready_us: i64,
+        period_days: Option<i64>,
+        lag_us: i64,
+    ) {
         let now_us = now.instant_us;
         match &mut self.window {
             Some(window) => {
@@ -47,15 +55,24 @@ impl PointInTimeRecovery {
                 window.since_us = earliest_us.max(window.earliest_us(now_us));
             }
             None => {
-                let since_us = now_us - now_us.rem_euclid(SECOND_US);
+                let ready_us = truncate_to_milliseconds(table_ready_us.min(now_us));
+                let since_us = ready_us.max(now_us - now_us.rem_euclid(SECOND_US));
                 self.window = Some(Window {
                     since_us,
+                    opened_at: now,
                     enabled_at: now,
                     lag_us,
                     period_days: period_days.unwrap_or(RECOVERY_PERIOD_DAYS_MAX),
                     length_us_max: i64::MAX,
                 });
             }
+        }
+    }
+
+    /// Says where the items at the start of a new window are in the commit log, and where those at the enabling.
+    pub fn set_start(&mut self, opened_at: Position, enabled_at: Position) {
+        if let Some(window) = &mut self.window {
+            (window.opened_at, window.enabled_at) = (opened_at, enabled_at);
         }
     }
 
@@ -81,9 +98,19 @@ impl Window {
             .max(truncate_to_milliseconds(now_us - kept_us))
     }
 
-    /// The snapshot that a restore or a full export reads, with the writes of this very instant. An instant before recovery
-    /// was enabled gives the items at the enabling, without any write that followed it within the same microsecond.
+    /// The snapshot that a restore or a full export of this instant reads. The start of the window lacks the writes of its
+    /// second, even those before the enabling (record 24.8).
     pub fn snapshot_at(&self, instant_us: i64) -> Snapshot {
+        if instant_us <= self.since_us && instant_us < self.enabled_at.instant_us {
+            let first_excluded = self.opened_at;
+            return Snapshot::Before { first_excluded };
+        }
+        self.snapshot_since_enabling(instant_us)
+    }
+
+    /// The snapshot with the writes of this very instant, and all before the enabling (record 12.16). An earlier instant
+    /// lacks any write that followed the enabling within the same microsecond.
+    pub fn snapshot_since_enabling(&self, instant_us: i64) -> Snapshot {
         if instant_us < self.enabled_at.instant_us {
             Snapshot::Before {
                 first_excluded: self.enabled_at,
@@ -94,7 +121,7 @@ impl Window {
     }
 
     /// The snapshot that excludes writes at or after this instant, for the bounds of an incremental export
-    /// (EXPORT-INCR-003). The snapshot is never from before recovery was enabled.
+    /// (EXPORT-INCR-003).
     pub fn snapshot_before(&self, instant_us: i64) -> Snapshot {
         self.snapshot_at(instant_us.saturating_sub(1))
     }
@@ -140,7 +167,7 @@ mod tests {
 
     fn enabled(now_us: i64) -> PointInTimeRecovery {
         let mut pitr = PointInTimeRecovery::default();
-        pitr.enable(at(now_us), None, LAG_US);
+        pitr.enable(at(now_us), 0, None, LAG_US);
         pitr
     }
 
@@ -196,18 +223,18 @@ mod tests {
     #[test]
     fn a_longer_period_does_not_bring_history_back() {
         let mut pitr = enabled(0);
-        pitr.enable(at(20 * DAY_US), Some(7), LAG_US);
+        pitr.enable(at(20 * DAY_US), 0, Some(7), LAG_US);
         assert_eq!(pitr.window().unwrap().earliest_us(20 * DAY_US), 13 * DAY_US);
-        pitr.enable(at(20 * DAY_US), Some(35), LAG_US);
+        pitr.enable(at(20 * DAY_US), 0, Some(35), LAG_US);
         assert_eq!(pitr.window().unwrap().earliest_us(20 * DAY_US), 13 * DAY_US);
     }
 
     #[test]
     fn disabling_forgets_the_period_and_the_window() {
         let mut pitr = enabled(0);
-        pitr.enable(at(0), Some(7), LAG_US);
+        pitr.enable(at(0), 0, Some(7), LAG_US);
         pitr.disable();
-        pitr.enable(at(50 * DAY_US), None, LAG_US);
+        pitr.enable(at(50 * DAY_US), 0, None, LAG_US);
         let window = pitr.window().unwrap();
         assert_eq!(
             (window.period_days, window.earliest_us(50 * DAY_US)),

@@ -17,8 +17,24 @@ const POLICY_BYTES_MAX: usize = 20 * 1024;
 /// The members of a policy, in the order in which they are returned.
 const POLICY_MEMBERS: [&str; 3] = ["Version", "Id", "Statement"];
 
-/// The policy of a table or a stream. `None` means that no policy was ever attached.
-pub(crate) type Policy = Propagated<Option<PolicyRevision>>;
+/// The policy of a table or a stream.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Policy {
+    /// What the operations on policies see. `None` means that no policy was ever attached.
+    pub revisions: Propagated<Option<PolicyRevision>>,
+    /// The document by which calls are denied. It follows a change much later (AWS record 24.7 in `corpus/records`).
+    pub enforced: Propagated<Option<AccessPolicy>>,
+}
+
+impl Policy {
+    /// The policy of a new table.
+    pub fn new(revision: Option<PolicyRevision>) -> Self {
+        Self {
+            enforced: Propagated::new(revision.as_ref().and_then(|it| it.document.clone())),
+            revisions: Propagated::new(revision),
+        }
+    }
+}
 
 /// The result of attaching or deleting a policy.
 #[derive(Clone, Debug)]
@@ -51,6 +67,10 @@ pub(crate) fn canonical_policy(text: &str, caller: &Caller) -> Result<AccessPoli
         .flat_map(into_list)
         .zip(1..)
     {
+        // AWS record 23.10 in `corpus/records`.
+        if statement.get("NotPrincipal").is_some() {
+            return Err(invalid("Has prohibited field NotPrincipal"));
+        }
         let canonical = canonical_statement(statement, &mut sids, caller);
         statements
             .push(canonical.map_err(|error| invalid(format_args!("statement {number}: {error}")))?);

@@ -38,6 +38,13 @@ impl<T: Clone> Propagated<T> {
             .map_or(&self.previous, |(_, value)| value)
     }
 
+    /// Whether readers cannot see the latest change yet.
+    pub fn is_pending(&self, now_us: i64) -> bool {
+        self.pending
+            .as_ref()
+            .is_some_and(|(visible_us, _)| now_us < *visible_us)
+    }
+
     /// Replaces the value; readers see it from `visible_us` on.
     pub fn change(&mut self, now_us: i64, visible_us: i64, value: T) {
         self.previous = self.visible(now_us).clone();

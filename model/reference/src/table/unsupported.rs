@@ -11,6 +11,11 @@ use lookback_protocol::wire::table::{CreateTableInput, UpdateTableInput};
 pub(crate) fn reject_unsupported_create_parameters(
     input: &CreateTableInput,
 ) -> Result<(), ServiceError> {
+    // AWS record 23.9 in `corpus/records`.
+    if input.global_table_source_arn.is_some() && input.resource_policy.is_none() {
+        let text = "ResourcePolicy parameter is required for global table creation.";
+        return Err(ServiceError::invalid_parameter(text));
+    }
     reject_if_present(&[
         (
             "GlobalTableSourceArn",

@@ -35,7 +35,10 @@ struct Fixture {
 /// in units of 1/65,535.
 fn build_fixture(choices: Choices, steps: &[Step], start_fractions: (u16, u16)) -> Fixture {
     let mut aws = TestService::with_buckets(choices);
-    aws.create_table_with_pitr(TABLE);
+    aws.create_table(TABLE);
+    // In a later second than the table's creation, so that the window begins before the enabling.
+    aws.advance_ms(1_200);
+    aws.set_recovery(TABLE, true, None);
     let start_us = aws.recovery_window_us(TABLE).0;
     let mut commits_us = Vec::new();
     for (key, value, gap_s) in steps {

@@ -126,9 +126,17 @@ impl TestService {
         (answer.status, answer.body)
     }
 
+    /// Like [`Self::call_raw`]. As with an SDK, an export gets a ClientToken unless it has that member.
+    fn send(&mut self, operation: &str, mut input: Value) -> (u16, Vec<u8>) {
+        if operation == "ExportTableToPointInTime" && input.get("ClientToken").is_none() {
+            input["ClientToken"] = format!("call-{}", self.calls).into();
+        }
+        self.call_raw(operation, input.to_string().as_bytes())
+    }
+
     /// Sends a request and returns the parsed response or the client error.
     pub fn call(&mut self, operation: &str, input: Value) -> Result<Value, ErrorResponse> {
-        let (status, body) = self.call_raw(operation, input.to_string().as_bytes());
+        let (status, body) = self.send(operation, input.clone());
         let body: Value = if body.is_empty() {
             Value::Null
         } else {

@@ -253,7 +253,9 @@ fn the_imports_of_a_table_are_listed_in_pages_until_they_expire() {
     let second = list(&mut aws, &first["NextToken"]);
     assert_eq!(first["ImportSummaryList"][0]["ImportArn"], arns[2]);
     assert_eq!(second["ImportSummaryList"][0]["ImportArn"], arns[0]);
-    assert_eq!(second.get("NextToken"), None);
+    // A full page has a token, even if nothing follows (AWS record 23.11 in `corpus/records`).
+    let third = list(&mut aws, &second["NextToken"]);
+    assert_eq!(third, json!({"ImportSummaryList": []}));
     aws.advance_s(91 * 24 * 3_600);
     assert_eq!(list(&mut aws, &Value::Null)["ImportSummaryList"], json!([]));
     aws.service.check_invariants().unwrap();

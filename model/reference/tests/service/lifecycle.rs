@@ -313,14 +313,16 @@ fn list_backups_time_bounds_are_inclusive_at_millisecond_precision() {
 #[test]
 fn the_latest_restorable_time_in_errors_has_no_fraction_at_the_window_start() {
     let mut aws = TestService::with_fixed_delays();
-    aws.create_table_with_pitr("music");
+    aws.create_table("music");
+    aws.advance_s(1);
+    aws.set_recovery("music", true, None);
     aws.now_us = START_US + 299 * SECOND_US + 95_000;
     let source = json!({"SourceTableName": "music", "TargetTableName": "again"});
     let error = aws.expect_error(
         "RestoreTableToPointInTime",
         merged(source, restore_time(START_US - SECOND_US)),
     );
-    let latest = "LatestRestorableDateTime '2023-11-14T22:13:20Z'";
+    let latest = "LatestRestorableDateTime '2023-11-14T22:13:21Z'";
     assert!(error.message.contains(latest), "{error:?}");
 }
 

@@ -263,7 +263,7 @@ fn names_periods_and_flags_are_read_as_measured() {
     let rows = [
         (restore, names("", "copy"), length),
         (restore, names("music", "x"), length),
-        ("RestoreTableFromBackup", restore_input("arn", "", json!({})), length),
+        ("RestoreTableFromBackup", restore_input(&format!("{}/backup/01489602797149-73d8d5bc", table_arn("music")), "", json!({})), length),
         ("DescribeContinuousBackups", json!({"TableName": ""}), "2 validation errors detected: Value '' at 'tableName'"),
         (update, period("bad name!", 0.0), "1 validation error detected: Value 'bad name!' at 'tableName'"),
         (update, period("gone", -1.5), "1 validation error detected: Value '-1' at"),
@@ -274,5 +274,47 @@ fn names_periods_and_flags_are_read_as_measured() {
     for (operation, input, start) in rows {
         let message = aws.expect_error(operation, input).message;
         assert!(message.starts_with(start), "{operation}: {message}");
+    }
+}
+
+/// AWS records 12.16 and 24.8 in `corpus/records`.
+#[test]
+fn the_start_of_the_window_lacks_the_writes_of_its_second() {
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
+    for key in ["changed", "deleted"] {
+        aws.put("music", json!({"pk": key, "v": 1}));
+    }
+    let at_start = aws.items("music");
+    aws.advance_s(5);
+    let start_s = aws.now_us / 1_000_000;
+    aws.advance_ms(300);
+    for key in ["changed", "new", "changed"] {
+        aws.put("music", json!({"pk": key, "v": 2}));
+    }
+    aws.ok(
+        "DeleteItem",
+        json!({"TableName": "music", "Key": {"pk": {"S": "deleted"}}}),
+    );
+    let at_enabling = aws.items("music");
+    aws.advance_ms(300);
+    let recovery = json!({"PointInTimeRecoveryEnabled": true});
+    aws.ok(
+        "UpdateContinuousBackups",
+        json!({"TableName": "music", "PointInTimeRecoverySpecification": recovery}),
+    );
+    assert_eq!(aws.items("music"), at_enabling);
+    for (target, time, expected) in [
+        ("earliest", json!({"RestoreDateTime": start_s}), at_start),
+        (
+            "latest",
+            json!({"UseLatestRestorableTime": true}),
+            at_enabling,
+        ),
+    ] {
+        let names = json!({"SourceTableName": "music", "TargetTableName": target});
+        aws.ok("RestoreTableToPointInTime", merged(names, time));
+        aws.wait_for_pending_changes();
+        assert_eq!(aws.items(target), expected, "{target}");
     }
 }

@@ -9,9 +9,10 @@ use crate::fixture::{HOME_REGION, TestService, text};
 fn a_full_scan_consumes_read_capacity_for_every_partition() {
     let mut aws = TestService::with_fixed_delays();
     aws.create_table("music");
-    aws.put("music", json!({"pk": "a"}));
-    // An on-demand table has four partitions. A scan that stops at its limit is charged only for what it read.
-    for (consistent, limit, units) in [(true, 9, 4.0), (false, 9, 2.0), (true, 1, 1.0)] {
+    aws.put("music", json!({"pk": "b"}));
+    // An on-demand table has four partitions. A scan that stops at its limit is charged only for those that it has
+    // entered, and this key is in the second.
+    for (consistent, limit, units) in [(true, 9, 4.0), (false, 9, 2.0), (true, 1, 2.0)] {
         let scan = json!({"TableName": "music", "ConsistentRead": consistent, "Limit": limit, "ReturnConsumedCapacity": "TOTAL"});
         assert_eq!(
             aws.ok("Scan", scan)["ConsumedCapacity"]["CapacityUnits"],

@@ -25,7 +25,7 @@ fn with_denial(more: Value) -> TestService {
     aws.create_table_with_pitr("music");
     aws.ok(
         "PutResourcePolicy",
-        json!({"ResourceArn": MUSIC, "Policy": policy(more)}),
+        json!({"ResourceArn": MUSIC, "Policy": policy(more), "ConfirmRemoveSelfResourceAccess": true}),
     );
     aws
 }
@@ -107,7 +107,7 @@ fn a_denial_that_cannot_be_enforced_is_refused_wherever_it_is_set() {
     let role = json!({"AWS": "arn:aws:iam::111122223333:role/app"});
     for (more, reason) in [
         (
-            json!({"Condition": {"Bool": {"aws:SecureTransport": "false"}}}),
+            json!({"Condition": {"Bool": {"aws:SecureTransport": "true"}}}),
             "Condition",
         ),
         (json!({"Effect": "deny", "Principal": role}), "role/app"),
@@ -145,5 +145,38 @@ fn a_denial_that_cannot_be_enforced_is_refused_wherever_it_is_set() {
         let stored = aws.expect_error("GetResourcePolicy", json!({"ResourceArn": MUSIC}));
         assert_eq!(stored.code, "PolicyNotFoundException");
         assert_eq!(aws.table_status("other"), "gone");
+    }
+}
+
+#[test]
+fn a_denial_of_calls_without_tls_is_accepted_and_stops_nothing() {
+    let mut aws = with_denial(json!({"Condition": {"Bool": {"aws:SecureTransport": "false"}}}));
+    aws.ok("Scan", json!({"TableName": "music"}));
+}
+
+/// AWS record 24.6 in `corpus/records`.
+#[test]
+fn a_policy_that_locks_its_author_out_needs_a_confirmation() {
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
+    let put = |more| json!({"ResourceArn": MUSIC, "Policy": policy(more)});
+    assert!(is_denied(&mut aws, "PutResourcePolicy", &put(json!({}))));
+    aws.ok("PutResourcePolicy", put(json!({"Action": "dynamodb:Scan"})));
+}
+
+/// AWS record 24.7 in `corpus/records`.
+#[test]
+fn a_lifted_denial_holds_for_minutes() {
+    let mut aws = TestService::with_aws_delays();
+    let scans = policy(json!({"Action": "dynamodb:Scan"}));
+    aws.create_table_with("music", json!({ "ResourcePolicy": scans }));
+    aws.advance_s(60);
+    aws.ok("DeleteResourcePolicy", json!({"ResourceArn": MUSIC}));
+    for (wait_s, expected) in [(220, true), (20, false)] {
+        aws.advance_s(wait_s);
+        assert_eq!(
+            is_denied(&mut aws, "Scan", &json!({"TableName": "music"})),
+            expected
+        );
     }
 }

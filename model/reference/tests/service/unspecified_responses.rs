@@ -44,7 +44,7 @@ fn invalid_requests_are_rejected_with_the_expected_message() {
                 "AttributeDefinitions": [string_attribute("pk"), string_attribute("genre"), string_attribute("extra")],
                 "GlobalSecondaryIndexes": [global_index("by-genre", "genre", "ALL", None)],
             })),
-            "not used. AttributeDefinitions: [extra, genre, pk], keys used: [genre, pk]",
+            "not used. AttributeDefinitions: [genre, pk, extra], keys used: [genre, pk]",
         ),
         (
             "CreateTable",
@@ -93,7 +93,7 @@ fn invalid_requests_are_rejected_with_the_expected_message() {
         (
             "UpdateTable",
             on_music_table(json!({"GlobalSecondaryIndexUpdates": [{}]})),
-            "exactly one of Update, Create and Delete",
+            "GlobalSecondaryIndexUpdate.Delete must not be null",
         ),
         (
             "UpdateTable",

@@ -148,7 +148,8 @@ impl Grammar {
         let Some(form) = self.with_value else {
             return requests;
         };
-        let deep = (0..LEVELS_MAX).fold(json!({ "L": [] }), |inner, _| json!({ "L": [inner] }));
+        // UpdateItem accepts one level more than an item may have (record 24.2).
+        let deep = (0..=LEVELS_MAX).fold(json!({ "L": [] }), |inner, _| json!({ "L": [inner] }));
         let values = [
             (":unused", number(1)),
             (":n1", Value::Null),

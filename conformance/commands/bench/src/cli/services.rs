@@ -14,8 +14,8 @@ use crate::service::Service;
 const PEER_SCRIPT: &str = "conformance/peers/peer";
 /// How many starts of a service are timed.
 const TIMED_STARTS: usize = 3;
-/// The reference server's arguments, without its simulated backup and restore delays.
-const REFERENCE_ARGS: [&str; 7] = [
+/// The reference server's arguments, without its simulated backup and restore delays and its rate limits.
+const REFERENCE_ARGS: [&str; 9] = [
     "serve",
     "--port",
     "{port}",
@@ -23,6 +23,8 @@ const REFERENCE_ARGS: [&str; 7] = [
     "0",
     "--restore-ms",
     "0",
+    "--throttle",
+    "off",
 ];
 
 /// The selected services, ready for requests: first those of `--endpoint`, then the reference server and emulators of

@@ -60,7 +60,7 @@ pub struct Sampled {
 pub struct Question {
     pub pass: String,
     pub unspecified: String,
-    /// Whether they are the reason of a promise that is kept, and not a line of their own.
+    /// Whether they are the reason of a promise that is kept, and not a line of their own. `--strict` then demands a pass.
     #[serde(default)]
     pub is_reason: bool,
 }

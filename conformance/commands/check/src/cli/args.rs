@@ -196,7 +196,7 @@ pub struct CheckArgs {
     /// With --update-expectations: the version that was measured, such as "moto 5.1.0"; may be repeated
     #[arg(long, value_name = "TEXT", requires = "update_expectations", help_heading = EXPECTED)]
     pub target_version: Vec<String>,
-    /// Failures on inferred, ambiguous or single-source evidence count, too, and so do cases that are newer than the expectations
+    /// Failures on inferred, ambiguous or single-source evidence count, too, and so do cases that are newer than the expectations. A service without rate limits breaks their promise
     #[arg(long, help_heading = EXPECTED)]
     pub strict: bool,
     /// Write the report as JUnit XML

@@ -88,7 +88,8 @@ pub async fn run(
         return Ok(status);
     }
     let cost = args.estimate_cost(&corpus, &selection, &check.cases);
-    aws::confirm_cost(&args.aws, args.budget, &args.at.region, cost).await?;
+    let is_resumable = args.resume.is_some();
+    aws::confirm_cost(&args.aws, args.budget, &args.at.region, is_resumable, cost).await?;
     let mut signals = (listen()?, listen()?);
     let setup = match check.connect(&mut signals.0).await {
         Ok(Some(setup)) => setup,
@@ -212,6 +213,9 @@ impl<'a> CheckCommand<'a> {
         let mut update_message = self.update_expectations(&runs, &Options::new());
         let mut report = self.report_of(&runs, None, 0.0);
         promises::add_throttles(&mut report.promises, &store.state().throttles);
+        if self.args.strict {
+            promises::demand_limits(&mut report);
+        }
         update_message = self
             .expectation_file
             .record_rows(&report)

@@ -26,6 +26,8 @@ pub struct CaseReport {
     /// What that clause states.
     pub statement: String,
     pub strength: Strength,
+    /// When DynamoDB was last seen to follow the clause.
+    pub last_seen: Option<String>,
     /// The sources of the clause, then the cited observations of DynamoDB.
     pub evidence: Vec<String>,
     /// How the verdict compares with the expected one.

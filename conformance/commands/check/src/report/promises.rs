@@ -388,6 +388,21 @@ fn run_of<'r>(report: &'r Report, sampled: &Sampled) -> Option<&'r CaseReport> {
     report.cases.iter().find(|it| it.id == sampled.case)
 }
 
+/// For `--strict`: breaks the row of the rate limits if the service has none. Code that passes on it may be throttled on AWS.
+pub fn demand_limits(report: &mut Report) {
+    let mut rows = std::mem::take(&mut report.promises);
+    for (row, promise) in rows.iter_mut().zip(Promise::all()) {
+        let lacking = promise.sample.iter().find_map(|sampled| {
+            let question = sampled.asks.as_ref().filter(|it| it.is_reason)?;
+            (run_of(report, sampled)?.verdict == Verdict::Unspecified).then_some(question)
+        });
+        if let Some(question) = lacking.filter(|_| row.answer != Answer::Broken) {
+            row.overrule(Answer::Broken, question.unspecified.clone(), None);
+        }
+    }
+    report.promises = rows;
+}
+
 /// Adds to the row of the rate limits what the throttles of all cases have shown.
 pub fn add_throttles(rows: &mut [PromiseRow], throttles: &Throttles) {
     let operations = breach::operations(None).iter();

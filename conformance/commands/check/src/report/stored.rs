@@ -37,6 +37,9 @@ pub(super) struct StoredCase {
     statement: String,
     /// The strength of its evidence.
     strength: Strength,
+    /// When DynamoDB was last seen to follow the clause: a year, a month, a day, or a range of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    last_seen: Option<String>,
     /// The sources of the clause, then the cited observations of DynamoDB, each with its class of evidence.
     evidence: Vec<String>,
     /// The verdict.
@@ -89,6 +92,7 @@ impl From<CaseReport> for StoredCase {
             clause: case.clause,
             statement: case.statement,
             strength: case.strength,
+            last_seen: case.last_seen,
             evidence: case.evidence,
             verdict: result.verdict,
             standing: case.standing,
@@ -124,6 +128,7 @@ impl From<StoredCase> for CaseReport {
             clause: case.clause,
             statement: case.statement,
             strength: case.strength,
+            last_seen: case.last_seen,
             evidence: case.evidence,
             standing: case.standing,
             expected: case.expected,

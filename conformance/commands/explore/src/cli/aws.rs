@@ -31,7 +31,7 @@ impl ExploreCommand<'_> {
             .resolve_defaults(is_aws, args.aws.profile_name.as_deref())
             .await?;
         let estimate = self.estimate(inputs.seed, &inputs.saved_cases);
-        confirm_cost(&args.aws, args.budget, &connection.region, estimate).await?;
+        confirm_cost(&args.aws, args.budget, &connection.region, false, estimate).await?;
         let start_cmd = None;
         let service =
             OpenedService::open(start_cmd, connection, args, inputs.seed, &self.incidents).await?;

@@ -5,6 +5,7 @@
 
 pub use lookback_client::fault::Shutdown;
 use lookback_client::ledger::created_table_pointer;
+use lookback_client::tokens::token_field;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -77,15 +78,6 @@ const JOBS: [&str; 4] = [
     "ExportTableToPointInTime",
     "UpdateTable",
 ];
-
-/// The field with the token of an operation.
-pub fn token_field(operation: &str) -> Option<&'static str> {
-    match operation {
-        "TransactWriteItems" => Some("ClientRequestToken"),
-        "ExportTableToPointInTime" | "ImportTable" => Some("ClientToken"),
-        _ => None,
-    }
-}
 
 /// The errors by which a service may say that an earlier copy of a request has taken effect.
 pub fn errors_of_repetition(operation: &str) -> &'static [&'static str] {

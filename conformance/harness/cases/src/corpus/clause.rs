@@ -23,6 +23,9 @@ pub struct Clause {
     /// The documentation pages and measurements that support it.
     #[serde(default)]
     pub sources: Vec<String>,
+    /// The date of the newest observation among those sources.
+    #[serde(skip)]
+    pub last_seen: Option<String>,
     /// How a client can observe it.
     pub observe: Observe,
     /// Why this observable clause has no case.
@@ -55,10 +58,10 @@ impl Clause {
         self.observe.how != ObservationDelay::Never
     }
 
-    /// Its statement with its id and the strength of its evidence.
+    /// Its statement with its id, and the strength and the date of its evidence.
     pub fn citation(&self) -> String {
-        let strength = self.strength.words();
-        format!("{} ({}, {strength})", self.statement, self.id)
+        let evidence = self.strength.with_date(self.last_seen.as_deref());
+        format!("{} ({}, {evidence})", self.statement, self.id)
     }
 }
 
@@ -89,6 +92,14 @@ impl Strength {
     /// counted separately.
     pub fn is_weak(self) -> bool {
         self >= Self::ObservedByOne
+    }
+
+    /// Its name, and when DynamoDB was last seen to follow the rule, if it ever was.
+    pub fn with_date(self, last_seen: Option<&str>) -> String {
+        match last_seen {
+            Some(date) => format!("{}, last seen on AWS {date}", self.words()),
+            None => self.words().to_owned(),
+        }
     }
 
     /// Its name in reports.

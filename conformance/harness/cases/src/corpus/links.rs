@@ -18,6 +18,11 @@ fn repository(tag: &str) -> Option<(&str, &str, &str)> {
             "4df2823b",
             "behavioral",
         ),
+        "aws-recordings" => (
+            "aws/aws-emulator-evaluation-suite",
+            "8105249de",
+            "wire/dynamodb",
+        ),
         "stackd" => ("radkawar/stackd", "9dc356f5", "testdata/aws/dynamodb"),
         "MOTO" | "moto" => ("getmoto/moto", "0af643a5d", "tests/test_dynamodb"),
         "LocalStack" => (

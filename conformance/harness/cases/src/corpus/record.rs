@@ -16,11 +16,22 @@ pub struct Record {
     pub exact: Option<String>,
     /// Where it was recorded.
     pub source: Option<String>,
+    /// When it was recorded. Its file gives that only where the date of its source is not the best one.
+    pub date: Option<String>,
     /// Why no case can cite it yet.
     pub later: Option<String>,
+    /// Why the model does not answer as it says, in whole or in part.
+    pub not_followed: Option<String>,
+    /// The id of the record that says otherwise, and that the model follows.
+    pub contradicted_by: Option<String>,
 }
 
 impl Record {
+    /// Whether the model answers as it says, with typical choices and the observed limits.
+    pub fn is_followed(&self) -> bool {
+        self.not_followed.is_none() && self.contradicted_by.is_none()
+    }
+
     /// Whether AWS itself has verified it, on at least two real accounts: there is no stronger evidence.
     pub fn is_verified_by_aws(&self) -> bool {
         self.class.contains('W')

@@ -68,6 +68,7 @@ fn holds(condition: &str, call: DifferingRequest<'_>, survey: &Survey<'_>) -> bo
         "no-object" => survey.irregularities.contains(&Irregularity::NoObject),
         "missing-table" => call.has_missing_table,
         "fault" => survey.fault(call.operation, call.request).is_some(),
+        "formerly-invalid" => survey.is_formerly_invalid(call.request),
         "segments" => call.request.at("TotalSegments").as_u64() > Some(1),
         member => survey.members.contains(member),
     }

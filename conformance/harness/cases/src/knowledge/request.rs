@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::expression::{Condition, ExpressionKind, Placeholders, Projection, Update};
+use lookback_protocol::item_op::update::check_expression_size;
 use lookback_protocol::shape::{Kind, Shape};
 use lookback_protocol::value::{ITEM_SIZE_BYTES_MAX, item_size_bytes};
 use lookback_protocol::wire::{
@@ -189,6 +190,12 @@ impl<'r> Survey<'r> {
         self.faults(operation, request).into_iter().next()
     }
 
+    /// Whether the `request` of an update has a value that is too deep for an item, or an expression that is too large for one.
+    pub fn is_formerly_invalid(&self, request: &Value) -> bool {
+        let mut faults = self.attribute_values.iter().map(|it| fault_of_value(it));
+        faults.any(|it| it == Some("nesting")) || is_update_too_large(request) == Some(true)
+    }
+
     fn faults(&self, operation: &str, request: &Value) -> Vec<RequestFlaw> {
         let Some(operation) = Operation::from_name(operation) else {
             return Vec::new();
@@ -254,6 +261,20 @@ fn is_too_large(item: &Value) -> bool {
         return false;
     };
     item_from_wire(item).is_ok_and(|it| item_size_bytes(&it) > ITEM_SIZE_BYTES_MAX)
+}
+
+/// `None` if the request has no update expression that can be read.
+fn is_update_too_large(request: &Value) -> Option<bool> {
+    let names = Option::<BTreeMap<String, String>>::deserialize(request.at(NAMES)).ok()?;
+    let values = Option::<WireItem>::deserialize(request.at(VALUES)).ok()?;
+    let values = values_from_wire(values).ok()?;
+    let mut placeholders = Placeholders::new(names.as_ref(), values.as_ref()).ok()?;
+    let update = Update::parse(
+        request.text(ExpressionKind::Update.name())?,
+        &mut placeholders,
+    )
+    .ok()?;
+    Some(check_expression_size(&update).is_err())
 }
 
 /// The member of a structure that is an expression which cannot be read, or whose placeholders do not fit the expressions.

@@ -4,8 +4,8 @@
 //! request with the same token, which must be rejected.
 
 use lookback_cases::case::Expectation;
-use lookback_cases::case::fault::token_field;
 use lookback_cases::program::Call;
+use lookback_client::tokens::token_field;
 use serde_json::json;
 
 use super::NO_CLAUSE;

@@ -11,12 +11,14 @@
 //! | `writes` | the kinds of write |
 //! | `captures` | the states that are recovered, their recoveries, and the waits |
 //! | `aftermath` | what becomes of the backups of deleted tables |
+//! | `one_round` | the history for a service that is as slow as DynamoDB |
 //! | `scenes` | the last programs, which have much of one thing in place of events |
 
 mod aftermath;
 mod captures;
 mod events;
 mod lives;
+mod one_round;
 mod scenes;
 mod window;
 mod writes;
@@ -156,6 +158,9 @@ impl OrdinaryPlan {
         let mut draw = Draw::in_world(rng, world, Machine::new(Purpose::Ordinary, state));
         match shift {
             None => SCENES.get(position as usize).known("a scene")(&mut draw),
+            Some(shift) if draw.is_on_slow_service() => {
+                draw.live_for_one_round_of_jobs(&self.lives(shift, position), position % 2 == 1);
+            }
             Some(shift) if self.wait_s_max.is_some() => {
                 draw.live_around_one_capture(&self.lives(shift, position));
             }

@@ -40,7 +40,9 @@ const FEATURES: [(&str, Feature); 18] = [
 ];
 
 /// Path suffixes of the fields that no program sends. They are excluded from the goals.
-pub(crate) const NEVER_SENT: [&str; 21] = [
+pub(crate) const NEVER_SENT: [&str; 22] = [
+    // No SDK has this twin of BillingMode (record 23.9).
+    "/TableThroughputMode",
     // The reference model has no vector indexes.
     "/VectorIndexOverride",
     "/VectorIndexes",

@@ -6,14 +6,14 @@
 
 use lookback_cases::case::{Expectation, Quantity};
 use lookback_cases::finding::{Got, Wanted};
-use lookback_protocol::wire::Operation::ImportTable;
+use lookback_client::tokens::token_field;
 use serde_json::{Value, json};
 
 use super::conditions::{self, IfAbsent};
 use super::shapes;
 use super::values::{joined, quoted};
 use super::writer::TestWriter;
-use crate::json::{Json, any_string, operator};
+use crate::json::{any_string, operator};
 use crate::step::Step;
 
 /// Whether a step demands something of its response that boto3 does not pass on.
@@ -45,9 +45,9 @@ fn looks_at_wire(step: &Step) -> bool {
 
 /// Whether boto3 would reject a request, or send another one.
 fn is_beyond_boto3(step: &Step) -> bool {
-    // boto3 generates a `ClientToken` if the request has none, so it could not provoke the error for a missing one.
-    let is_about_missing_token =
-        step.calls(ImportTable) && !step.input().has("ClientToken") && step.wants_error();
+    // boto3 cannot leave out a token, as `null` asks for.
+    let token = step.operation().and_then(token_field);
+    let is_about_missing_token = token.is_some_and(|it| step.input().get(it) == Some(&Value::Null));
     let is_malformed = !step.input().is_object() || !shapes::is_known(step);
     step.raw().is_some() || is_malformed || is_about_missing_token
 }

@@ -203,7 +203,7 @@ async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
     match (&parts.method, parts.uri.path()) {
         (&Method::POST, "/") => handle_operation(state, parts, body).await,
         (&Method::GET, "/") => state.health_reply(parts).await,
-        (_, "/") => state.wrong_method_reply("GET, POST").await,
+        (_, "/") => state.page_not_found_reply().await,
         (&Method::GET, control::PATH) => {
             state.before_clock_request(&[]).await;
             state

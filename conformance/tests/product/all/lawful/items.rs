@@ -1,7 +1,7 @@
 //! Each tolerance of item programs, with a lawful service that passes and a broken one that still fails.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use lookback_client::Target;
 use lookback_explore::judge::items::ServicePair;
@@ -11,6 +11,7 @@ use lookback_explore::settings::{CampaignControl, ItemSettings};
 use lookback_in_process::model::Model;
 use lookback_reference::{Answer, Buckets, ChoiceKind, Choices, Service, Settings};
 use lookback_traffic::program::Programs;
+use regex::bytes::Regex;
 use serde_json::{Value, json};
 
 use crate::hooks::modified_backend::{Call, ModifiedBackend, response};
@@ -19,6 +20,9 @@ use crate::hooks::modified_backend::{Call, ModifiedBackend, response};
 type Behaviour = fn(Call<'_>, usize) -> Answer;
 
 const NONE: [&str; 0] = [];
+
+static TOKEN: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r#""ClientRequestToken":"[^"]*""#).unwrap());
 
 fn service(choices: Choices, behaviour: Behaviour) -> TargetFactory {
     Arc::new(move || -> Arc<dyn Target> {
@@ -29,12 +33,10 @@ fn service(choices: Choices, behaviour: Behaviour) -> TargetFactory {
         let (mut last_body, mut repeats) = (Vec::new(), 0);
         let model = Service::new(settings).with_buckets(Buckets::Absent);
         let backend = ModifiedBackend::new(model, move |call| {
-            repeats = if call.body == last_body {
-                repeats + 1
-            } else {
-                0
-            };
-            last_body = call.body.to_vec();
+            // Each attempt gets a new token, as when an application calls its SDK again.
+            let body = TOKEN.replace(call.body, b"").into_owned();
+            repeats = if body == last_body { repeats + 1 } else { 0 };
+            last_body = body;
             behaviour(call, repeats)
         });
         Arc::new(Model::with(Box::new(backend)))

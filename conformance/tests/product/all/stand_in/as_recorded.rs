@@ -1,6 +1,7 @@
 //! A service that answers as DynamoDB was recorded to, also where `--choices typical` does not.
 //!
-//! Each record with the field `not_followed` has an [`Application`] here, which changes the server's settings or its answers.
+//! Each record with the field `not_followed` or `contradicted_by` has an [`Application`] here, which changes the server's settings
+//! or its answers. So has a record that only sets a bound, to which the server does not go.
 //! The catalogue and `explore` have to pass the result, so such a record cannot make Lookback accuse DynamoDB.
 
 mod recovery;
@@ -83,7 +84,6 @@ impl Reply {
     fn error(name: &str, message: &str) -> Self {
         let namespace = match name {
             "ValidationException" => "com.amazon.coral.validate",
-            _ if name.contains("Signature") => "com.amazon.coral.service",
             _ => "com.amazonaws.dynamodb.v20120810",
         };
         Self {

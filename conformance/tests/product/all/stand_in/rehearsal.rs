@@ -192,6 +192,8 @@ fn assert_passes_within_its_plan(line: &str, has_shared_bucket: bool) -> Value {
     let planned = figures(r"duration: up to (\d+) (\w+) and (\d+) calls", &report);
     let taken = figures(r"took (\d+) (s) and (\d+) calls", &used);
     assert!(taken[0] <= planned[0] && taken[1] <= planned[1]);
+    // The manual states an hour for the first run.
+    assert!(!line.starts_with(PROMISES) || taken[0] <= 3_600);
     kept
 }
 

@@ -1,6 +1,8 @@
 //! Demands of the typical model exactly what the records say about durations, absent fields and files.
 
 mod captured;
+mod limits;
+mod recordings;
 mod uncited;
 
 use std::io::Read as _;
@@ -586,5 +588,7 @@ pub async fn run_all() -> (Vec<&'static str>, Vec<String>) {
     service.imports().await;
     service.captures().await;
     service.uncited().await;
+    service.recordings().await;
+    service.limits().await;
     (service.shown, service.wrong)
 }

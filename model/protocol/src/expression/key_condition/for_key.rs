@@ -3,7 +3,8 @@
 use super::{KeyCondition, KeyTerms, LeadingCondition};
 use crate::error::ServiceError;
 use crate::key::{
-    KeyAttribute, KeyAttributes, KeySchema, RangeCondition, empty_key_value, type_mismatch,
+    KeyAttribute, KeyAttributes, KeySchema, RangeCondition, check_hash_size, check_range_size,
+    empty_key_value, type_mismatch,
 };
 use crate::value::AttributeValue;
 
@@ -69,12 +70,14 @@ impl KeyTerms<'_> {
             let condition = requested.ok_or_else(not_indexable)?;
             check_types(attribute, &condition)?;
             check_not_empty(attribute, &condition)?;
+            values(&condition).try_for_each(check_range_size)?;
             if let Some(RangeCondition::Equal(value)) = next.replace(condition) {
                 equal.push(value);
             }
         }
         for (attribute, value) in key.hash.iter().zip(&equal) {
             check_not_empty(attribute, &RangeCondition::Equal(value.clone()))?;
+            check_hash_size(value)?;
         }
         Ok(LeadingCondition { equal, next })
     }

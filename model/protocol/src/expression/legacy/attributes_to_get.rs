@@ -2,16 +2,15 @@
 
 use crate::error::ServiceError;
 use crate::expression::Projection;
+use crate::wire::check_name;
 
 /// Converts AttributesToGet, if present, to a projection.
 ///
 /// # Errors
-/// An empty or duplicate name.
+/// An empty, overlong or duplicate name.
 pub fn attributes_to_get(names: Option<&[String]>) -> Result<Option<Projection<'_>>, ServiceError> {
     let Some(names) = names else { return Ok(None) };
-    if names.iter().any(String::is_empty) {
-        return Err(ServiceError::validation("Empty attribute name").citing("ITEM-057"));
-    }
+    names.iter().try_for_each(|name| check_name(name))?;
     let mut sorted: Vec<&str> = names.iter().map(String::as_str).collect();
     sorted.sort_unstable();
     let duplicate = sorted.windows(2).find_map(|pair| match pair {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::comparison::Comparison;
 use crate::error::ServiceError;
 use crate::expression::Condition;
+use crate::wire::check_name_length;
 use crate::wire::legacy::{Condition as WireCondition, ExpectedAttributeValue};
 
 /// One comparison per attribute.
@@ -47,9 +48,10 @@ impl Conditions {
         comparison: impl Fn(&str, W) -> Result<Comparison, ServiceError>,
     ) -> Result<Self, ServiceError> {
         let map = map.unwrap_or_default();
-        check_operator(operator, map.len())?;
+        check_conditional_operator(operator, map.len())?;
         let mut comparisons = Vec::with_capacity(map.len());
         for (name, wire) in map {
+            check_name_length(&name)?;
             let comparison = comparison(&name, wire)?;
             comparisons.push((name, comparison));
         }
@@ -82,7 +84,10 @@ fn joined(comparisons: &[(String, Comparison)], is_or: bool) -> Option<Condition
 }
 
 /// Checks that a ConditionalOperator has at least two conditions to join.
-fn check_operator(operator: Option<&str>, conditions: usize) -> Result<(), ServiceError> {
+pub(crate) fn check_conditional_operator(
+    operator: Option<&str>,
+    conditions: usize,
+) -> Result<(), ServiceError> {
     match (operator, conditions) {
         (Some(_), 0) => Err(ServiceError::validation(
             "ConditionalOperator cannot be used without Filter or Expected",

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::comparison::Comparison;
 use crate::error::ServiceError;
 use crate::expression::key_condition::KeyTerms;
+use crate::wire::check_name_length;
 use crate::wire::legacy::Condition as WireCondition;
 
 /// Comparisons of key attributes.
@@ -21,6 +22,7 @@ impl KeyConditions {
     pub fn new(conditions: BTreeMap<String, WireCondition>) -> Result<Self, ServiceError> {
         let mut comparisons = Vec::with_capacity(conditions.len());
         for (name, wire) in conditions {
+            check_name_length(&name)?;
             let values = wire.attribute_value_list.unwrap_or_default();
             comparisons.push((name, Comparison::new(&wire.comparison_operator, values)?));
         }

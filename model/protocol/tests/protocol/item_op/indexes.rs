@@ -46,7 +46,7 @@ fn an_index_key_type_mismatch_visible_in_the_expression_gives_the_same_error_as_
 fn an_update_of_a_nested_path_in_an_index_key_is_rejected() {
     assert_eq!(
         error_message(update(None, "SET genre.a = :red")),
-        "Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: IndexKey: genre"
+        "Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: Key: genre"
     );
 }
 

@@ -35,7 +35,7 @@ fn an_updated_item_has_at_most_400_kilobytes() {
     );
 }
 
-/// The expression and its values may take 400 KB. `SET v = :v` counts as 23 bytes plus its value, and each further
+/// In a transaction, the expression and its values may take 400 KB. `SET v = :v` counts as 23 bytes plus its value, and each further
 /// action reduces the room for that value by `extra_bytes`.
 #[test]
 fn an_update_expression_has_its_own_size_limit() {
@@ -51,7 +51,7 @@ fn an_update_expression_has_its_own_size_limit() {
             ),
         ]);
         let update = Update::parse(text, &mut Placeholders::new(None, Some(&values)).unwrap());
-        update::admit(&table_schema(), &item(&[("pk", s("p"))]), &update.unwrap()).is_err()
+        update::check_expression_size(&update.unwrap()).is_err()
     };
     for (extra_actions, extra_bytes) in [
         ("", 0),

@@ -1,13 +1,16 @@
-//! The segments of a parallel Scan (ITEM-021). As in DynamoDB, each is a range of the hashes of partition keys.
+//! The order of a Scan, and its segments (ITEM-021). As in DynamoDB, items follow the hashes of their partition keys, and a
+//! segment is a range of these.
 
 use std::collections::BTreeMap;
-use std::ops::Bound;
+use std::ops::{Bound, RangeInclusive};
 use std::sync::Arc;
 
 use lookback_protocol::key::KeyAttribute;
 use lookback_protocol::value::{AttributeValue, Item};
+use md5::{Digest as _, Md5};
 
-use crate::seeded_random::seeded_hash;
+/// What DynamoDB puts before a partition key to hash it (AWS record 23.7 in `corpus/records`).
+const HASH_PREFIX: &str = "Outliers";
 
 /// One of `total` segments.
 #[derive(Clone, Copy)]
@@ -17,13 +20,36 @@ pub(crate) struct Segment {
 }
 
 impl Segment {
-    /// Whether an item belongs to this segment, which depends only on its partition key.
+    /// The only segment of a Scan that is not parallel.
+    pub const WHOLE: Self = Self {
+        number: 0,
+        total: 1,
+    };
+
+    /// Which of `total` segments an item belongs to, which depends only on its partition key.
+    pub fn of_item(item: &Item, hash_attributes: &[KeyAttribute], total: u32) -> Self {
+        let number = segment_number(partition_hash(item, hash_attributes), total);
+        Self { number, total }
+    }
+
     pub fn contains(self, item: &Item, hash_attributes: &[KeyAttribute]) -> bool {
         self.has_hash(partition_hash(item, hash_attributes))
     }
 
+    /// Which of `count` equal partitions it overlaps, from the item `start` on.
+    pub fn partitions(
+        self,
+        count: u32,
+        start: Option<&Item>,
+        hash_attributes: &[KeyAttribute],
+    ) -> RangeInclusive<u32> {
+        let first_hash = start.map_or(self.first_hash(), |it| partition_hash(it, hash_attributes));
+        let last = ((self.number + 1) * count).div_ceil(self.total) - 1;
+        segment_number(first_hash, count)..=last
+    }
+
     fn has_hash(self, hash: u64) -> bool {
-        (u128::from(hash) * u128::from(self.total)) >> u64::BITS == u128::from(self.number)
+        segment_number(hash, self.total) == self.number
     }
 
     fn first_hash(self) -> u64 {
@@ -32,18 +58,26 @@ impl Segment {
     }
 }
 
-fn partition_hash(item: &Item, hash_attributes: &[KeyAttribute]) -> u64 {
-    let values = hash_attributes.iter().filter_map(|it| item.get(&it.name));
-    values.fold(0, |hash, value| match value {
-        AttributeValue::S(text) => seeded_hash(hash, text.as_bytes()),
-        AttributeValue::B(bytes) => seeded_hash(hash, bytes),
-        AttributeValue::N(number) => seeded_hash(hash, number.to_string().as_bytes()),
-        _ => hash,
-    })
+fn segment_number(hash: u64, total: u32) -> u32 {
+    // The product has 96 bits, so its upper part fits.
+    ((u128::from(hash) * u128::from(total)) >> u64::BITS) as u32
 }
 
-/// The items of a table or an index in the order of a parallel Scan: by the hash of their partition key, and then by their key `K`.
-/// Most tables are never read in segments, so it is made by the first Scan that does.
+fn partition_hash(item: &Item, hash_attributes: &[KeyAttribute]) -> u64 {
+    let mut hash = Md5::new_with_prefix(HASH_PREFIX);
+    for value in hash_attributes.iter().filter_map(|it| item.get(&it.name)) {
+        match value {
+            AttributeValue::S(text) => hash.update(text.as_bytes()),
+            AttributeValue::B(bytes) => hash.update(bytes),
+            AttributeValue::N(number) => hash.update(number.hashed_bytes()),
+            _ => {}
+        }
+    }
+    (u128::from_be_bytes(hash.finalize().into()) >> u64::BITS) as u64
+}
+
+/// The items of a table or an index in the order of a Scan: by the hash of their partition key, and then by their key `K`.
+/// The first Scan that needs it makes it.
 #[derive(Debug, PartialEq)]
 pub(super) struct HashOrder<K> {
     hash_attributes: Vec<KeyAttribute>,

@@ -317,7 +317,7 @@ fn an_idle_store_keeps_only_versions_in_the_recovery_window() {
     use crate::table::PointInTimeRecovery;
     let mut recovery = PointInTimeRecovery::default();
     // A recovery period of one day, without lag.
-    recovery.enable(ORIGIN, Some(1), 0);
+    recovery.enable(ORIGIN, 0, Some(1), 0);
     let mut fixture = StoreWithClock::default();
     let window = recovery.window().copied();
     fixture.store.retention_mut().set_window(window);
@@ -362,7 +362,7 @@ fn deleted_items_are_freed_once_outside_the_window() {
     use crate::table::PointInTimeRecovery;
     let mut recovery = PointInTimeRecovery::default();
     // A recovery period of one day, without lag.
-    recovery.enable(ORIGIN, Some(1), 0);
+    recovery.enable(ORIGIN, 0, Some(1), 0);
     let mut fixture = StoreWithClock::default();
     fixture
         .store

@@ -188,11 +188,20 @@ fn rule_59_a_restore_needs_a_key_that_it_can_use() {
     let copy = aws.run_job("Copy", copy_input(&point, "eu-west-1:111122223333"));
     aws.caller = there;
     for (number, (key, is_usable)) in [
-        ("us-east-1:111122223333:key/aws-managed-dynamodb", false),
+        (
+            "us-east-1:111122223333:key/00000000-0000-4000-8000-00000000dd0b",
+            false,
+        ),
         ("us-east-1:111122223333:key/own", false),
-        ("eu-west-1:444455556666:key/aws-managed-dynamodb", false),
+        (
+            "eu-west-1:444455556666:key/00000000-0000-4000-8000-00000000dd0b",
+            false,
+        ),
         ("eu-west-1:444455556666:key/shared", true),
-        ("eu-west-1:111122223333:key/aws-managed-dynamodb", true),
+        (
+            "eu-west-1:111122223333:key/00000000-0000-4000-8000-00000000dd0b",
+            true,
+        ),
     ]
     .into_iter()
     .enumerate()

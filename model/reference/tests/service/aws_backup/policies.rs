@@ -127,7 +127,7 @@ fn rule_65_either_vault_can_deny_a_copy_within_its_account() {
 }
 
 #[test]
-fn rule_65_a_denial_fails_the_jobs_of_a_plan() {
+fn rule_65_a_denial_does_not_govern_the_jobs_of_a_plan() {
     for (action, kind) in [
         ("backup:StartBackupJob", "Backup"),
         ("backup:StartCopyJob", "Copy"),
@@ -142,7 +142,7 @@ fn rule_65_a_denial_fails_the_jobs_of_a_plan() {
         let selection = json!({"BackupPlanId": plan["BackupPlanId"], "BackupSelection": selection});
         aws.backup_ok("CreateBackupSelection", selection);
         aws.advance_s(DAY_S + 60);
-        assert_eq!(aws.jobs(kind)[0]["State"], "FAILED", "{action}");
+        assert_eq!(aws.jobs(kind)[0]["State"], "COMPLETED", "{action}");
     }
 }
 
@@ -154,7 +154,7 @@ fn a_denial_in_the_policy_of_a_table_fails_its_backup_job() {
     let policy = json!({ "Statement": all }).to_string();
     aws.ok(
         "PutResourcePolicy",
-        json!({"ResourceArn": MUSIC, "Policy": policy}),
+        json!({"ResourceArn": MUSIC, "Policy": policy, "ConfirmRemoveSelfResourceAccess": true}),
     );
     assert_eq!(
         aws.run_job("Backup", backup_input(json!({})))["State"],

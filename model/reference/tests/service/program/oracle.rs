@@ -18,7 +18,7 @@ struct Snapshot {
 /// The recovery window (PITR-CFG-014..018).
 #[derive(Clone, Copy)]
 pub struct Window {
-    pub enabled_us: i64,
+    enabled_us: i64,
     /// The window never starts before this time.
     start_us_min: i64,
     pub period_us: i64,
@@ -30,6 +30,21 @@ impl Window {
             enabled_us: now_us,
             start_us_min: now_us - now_us.rem_euclid(SECOND_US),
             period_us: days.map_or(35, i64::from) * DAY_US,
+        }
+    }
+
+    /// Moves the start to a time within the second of the enabling, at which the table became ACTIVE.
+    pub fn start_at(&mut self, start_us: i64) {
+        assert!((self.start_us_min..=self.enabled_us).contains(&start_us));
+        self.start_us_min = start_us;
+    }
+
+    /// The time whose items a restore to `at_us` has. Of the times before the enabling, only the start of the window has
+    /// its own, and only if the request names it.
+    pub fn restored_us(&self, at_us: i64, is_named: bool) -> i64 {
+        match is_named && at_us == self.start_us_min {
+            true => at_us,
+            false => at_us.max(self.enabled_us),
         }
     }
 

@@ -30,8 +30,10 @@ const OF_CONTINUOUS_BACKUPS: [Feature; 3] = [
 ];
 
 /// What DynamoDB lacks, a run on it lacks, or AWS bills by the hour or through KMS. It has all other features, so none is probed.
-const NOT_ON_AWS: [Feature; 8] = [
+const NOT_ON_AWS: [Feature; 9] = [
     Feature::NoLag,
+    // Nobody knows whether DynamoDB has this one.
+    Feature::SystemIndexes,
     Feature::OtherAccounts,
     Feature::OtherRegions,
     Feature::CapacityChanges,

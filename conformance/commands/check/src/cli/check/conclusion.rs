@@ -131,6 +131,9 @@ impl CheckCommand<'_> {
             }
         }
         promises::add_throttles(&mut report.promises, &results.options.throttles());
+        if self.args.strict {
+            promises::demand_limits(report);
+        }
         Ok(())
     }
 

@@ -137,7 +137,7 @@ fn case_entry(
             @for change in case.change_lines() { p { b { "Changed " } (change) } }
             (differences(&case.findings()))
             h3 { "Evidence" }
-            p { (case.statement) " " span.quiet { (case.clause) ", " (case.strength.words()) } }
+            p { (case.statement) " " span.quiet { (case.clause) ", " (case.strength.with_date(case.last_seen.as_deref())) } }
             @if !case.evidence.is_empty() { ul.quiet { @for source in &case.evidence {
                 @if links::is_link(source) { li.link { a href=(source) rel="noreferrer" { (source) } } } @else { li { (source) } }
             } } }

@@ -92,7 +92,10 @@ fn add_clause(lines: &mut Lines, case: &CaseReport, chars_max: usize) {
         lines.line("clause", &case.clause);
     } else {
         lines.line("clause", &format!("{}: {}", case.clause, case.statement));
-        lines.line("evidence", case.strength.words());
+        lines.line(
+            "evidence",
+            &case.strength.with_date(case.last_seen.as_deref()),
+        );
     }
     for source in &case.evidence {
         if links::is_link(source) {

@@ -208,7 +208,7 @@ fn add_violated_rule(story: &mut Story, case: &CaseReport, finding: &Finding) {
     // For the case's own clause, give the strength of the case's evidence. It may cite recorded responses of DynamoDB, which are
     // stronger evidence than the sources of the clause.
     if rule == Some(&case.clause) && !case.statement.is_empty() {
-        let strength = case.strength.words();
+        let strength = case.strength.with_date(case.last_seen.as_deref());
         story.fact(
             "rule",
             &format!("{} ({}, {strength})", case.statement, case.clause),

@@ -31,15 +31,32 @@ pub(super) struct Event {
     /// The feature without which it is left out.
     pub needs: Option<Feature>,
     pub draw: Generator,
+    /// Whether DynamoDB is done with it in seconds. A restore, an export and a change of an index take minutes.
+    pub is_quick: bool,
 }
 
 const fn always(draw: Generator) -> Event {
-    Event { needs: None, draw }
+    Event {
+        needs: None,
+        draw,
+        is_quick: false,
+    }
 }
 
 const fn with(feature: Feature, draw: Generator) -> Event {
     let needs = Some(feature);
-    Event { needs, draw }
+    Event {
+        needs,
+        draw,
+        is_quick: false,
+    }
+}
+
+const fn quick(event: Event) -> Event {
+    Event {
+        is_quick: true,
+        ..event
+    }
 }
 
 #[rustfmt::skip]
@@ -53,13 +70,13 @@ pub(super) const EVENTS: [Event; 44] = [
     with(Feature::InitialSettings, |draw, table| draw.change_table_field(table, "TableClass")),
     with(Feature::InitialSettings, |draw, table| draw.change_table_field(table, "SSESpecification")),
     with(Feature::InitialSettings, |draw, table| draw.change_table_field(table, "OnDemandThroughput")),
-    with(Feature::Tags, |draw, table| draw.apply_all(vec![Configure(table, Setting::ToggleTag); 2])),
-    with(Feature::ProtectedTables, Draw::protect_and_try_to_delete),
-    with(Feature::TimeToLive, Draw::set_distant_time_to_live),
+    quick(with(Feature::Tags, |draw, table| draw.apply_all(vec![Configure(table, Setting::ToggleTag); 2]))),
+    quick(with(Feature::ProtectedTables, Draw::protect_and_try_to_delete)),
+    quick(with(Feature::TimeToLive, Draw::set_distant_time_to_live)),
     // Its recovery window.
-    always(Draw::turn_recovery_on),
+    quick(always(Draw::turn_recovery_on)),
     always(Draw::turn_recovery_off_and_on),
-    with(Feature::RecoveryPeriods, Draw::set_same_period),
+    quick(with(Feature::RecoveryPeriods, Draw::set_same_period)),
     with(Feature::RecoveryPeriods, Draw::shorten_period_and_use_it),
     with(Feature::RecoveryPeriods, Draw::shorten_and_lengthen_period),
     with(Feature::RecoveryPeriods, Draw::outgrow_and_lengthen_period),
@@ -69,9 +86,9 @@ pub(super) const EVENTS: [Event; 44] = [
     always(Draw::recover_close_instants),
     // Its items.
     always(Draw::put_every_value),
-    always(Draw::empty_table),
-    always(Draw::grow_and_shrink),
-    always(Draw::race_on_new_item),
+    quick(always(Draw::empty_table)),
+    quick(always(Draw::grow_and_shrink)),
+    quick(always(Draw::race_on_new_item)),
     // Backups and other jobs.
     with(Feature::Backups, |draw, table| draw.delete_backup_at(table, Place::Oldest)),
     with(Feature::Backups, |draw, table| draw.delete_backup_at(table, Place::Middle)),
@@ -79,7 +96,7 @@ pub(super) const EVENTS: [Event; 44] = [
     always(Draw::run_jobs_of_two_tables),
     always(Draw::run_jobs_twice),
     always(Draw::write_during_jobs),
-    always(|draw, _| draw.look_for_backups()),
+    quick(always(|draw, _| draw.look_for_backups())),
     with(Feature::Overrides, Draw::restore_with_overrides),
     with(Feature::Exports, |draw, table| draw.apply(StrayExport(table))),
     with(Feature::Exports, Draw::export_daily_with_one_token),

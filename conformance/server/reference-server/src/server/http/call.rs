@@ -5,8 +5,10 @@ use std::borrow::Cow;
 use axum::body::{Body, Bytes};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, CONTENT_TYPE, Caller};
+use sha2::{Digest as _, Sha256};
 
 use super::reply::Reply;
 use super::{BODY_BYTES_MAX, State};
@@ -37,6 +39,9 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
         let now_us = state.now_us().await;
         return Reply::new(status, sts::CONTENT_TYPE, body.into_bytes(), now_us);
     }
+    let Some(content_type) = content_type(parts).or(body.is_empty().then_some(CONTENT_TYPE)) else {
+        return state.page_not_found_reply().await;
+    };
     let encoding = header_text(&parts.headers, &header::CONTENT_ENCODING);
     let body = match compressed::decompress(encoding.as_deref(), body, BODY_BYTES_MAX) {
         Ok(body) => body,
@@ -47,11 +52,25 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
             return state.internal_error_reply().await;
         }
     };
-    let caller = match caller(parts) {
-        Ok(caller) => caller,
-        Err(error) => return state.error_reply(StatusCode::BAD_REQUEST, &error).await,
+    let reply = match caller(parts) {
+        Ok(caller) => execute(state, parts, caller, target.map(Cow::into_owned), body).await,
+        Err(error) => state.error_reply(StatusCode::BAD_REQUEST, &error).await,
     };
-    execute(state, parts, caller, target.map(Cow::into_owned), body).await
+    Reply {
+        content_type,
+        ..reply
+    }
+}
+
+/// The media type of the request, which its response repeats, or `None` if DynamoDB does not read that type (WIRE-002).
+fn content_type(parts: &Parts) -> Option<&'static str> {
+    let Some(text) = header_text(&parts.headers, &header::CONTENT_TYPE) else {
+        return Some(CONTENT_TYPE);
+    };
+    let media_type = text.split(';').next().unwrap_or_default().trim();
+    [CONTENT_TYPE, "application/json"]
+        .into_iter()
+        .find(|it| *it == media_type)
 }
 
 /// Runs an operation of DynamoDB or AWS Backup, with the fault that is due.
@@ -103,28 +122,52 @@ pub(super) async fn execute(
 /// Identifies the caller from the Authorization header or, without one, from a presigned URL.
 pub(super) fn caller(parts: &Parts) -> Result<Caller, ServiceError> {
     let header = header_text(&parts.headers, &header::AUTHORIZATION);
-    let header = match header {
-        Some(header) => Some(header),
-        None => presigned_authorization(parts)?.map(Cow::Owned),
+    let is_presigned = has_parameter(parts, "X-Amz-Algorithm");
+    let mut caller = match header {
+        Some(_) if is_presigned => {
+            return Err(ServiceError::without_message(
+                ErrorCode::InvalidSignatureException,
+            ));
+        }
+        Some(header) => Caller::of_authorization(Some(&header))
+            .map_err(|error| with_header_details(error, &header, &parts.headers))?,
+        None if is_presigned => {
+            Caller::of_authorization(presigned_authorization(parts)?.as_deref())?
+        }
+        None => Caller::of_authorization(None)?,
     };
-    let mut caller = Caller::of_authorization(header.as_deref())?;
     if let Some(Signer(account)) = parts.extensions.get() {
         caller.account.clone_from(account);
     }
     Ok(caller)
 }
 
-/// The Authorization header that a presigned URL stands for. A URL without X-Amz-Algorithm is not signed (WIRE-011).
-fn presigned_authorization(parts: &Parts) -> Result<Option<String>, ServiceError> {
-    let pairs = parts.uri.query().unwrap_or_default().split('&');
-    let lacks = |name: &&str| {
-        !pairs
-            .clone()
-            .any(|pair| pair.split('=').next() == Some(name))
-    };
-    if lacks(&"X-Amz-Algorithm") {
-        return Ok(None);
+/// Adds to the error about an incomplete Authorization header that the date is missing too, and the header's hash (AWS record
+/// 16.47 in `corpus/records`).
+fn with_header_details(
+    mut error: ServiceError,
+    authorization: &str,
+    headers: &HeaderMap,
+) -> ServiceError {
+    if error.code == ErrorCode::IncompleteSignatureException {
+        let message = error.message.get_or_insert_default();
+        if !headers.contains_key("x-amz-date") && !headers.contains_key(header::DATE) {
+            message.push_str(" Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header.");
+        }
+        message.push_str(" (Hashed with SHA-256 and encoded with Base64) Authorization=");
+        BASE64_STANDARD.encode_string(Sha256::digest(authorization), message);
     }
+    error
+}
+
+fn has_parameter(parts: &Parts, name: &str) -> bool {
+    let mut pairs = parts.uri.query().unwrap_or_default().split('&');
+    pairs.any(|pair| pair.split('=').next() == Some(name))
+}
+
+/// The Authorization header that a presigned URL stands for (WIRE-011).
+fn presigned_authorization(parts: &Parts) -> Result<Option<String>, ServiceError> {
+    let lacks = |name: &&str| !has_parameter(parts, name);
     let required = [
         "X-Amz-Credential",
         "X-Amz-Signature",

@@ -82,6 +82,19 @@ impl State {
             .await
     }
 
+    /// DynamoDB's response to another method than GET and POST, and to a body that is not declared as JSON (AWS record
+    /// 23.3 in `corpus/records`).
+    pub(super) async fn page_not_found_reply(&self) -> Reply {
+        let page =
+            "<html><head><title>Page Not Found</title></head><body>Page Not Found</body></html>";
+        Reply::new(
+            StatusCode::NOT_FOUND,
+            "text/html",
+            page.into(),
+            self.now_us().await,
+        )
+    }
+
     pub(super) async fn wrong_method_reply(&self, allow: &'static str) -> Reply {
         let error = ServiceError::new(
             ErrorCode::UnknownOperationException,

@@ -179,7 +179,7 @@ async fn objects_and_buckets_are_dated_by_the_clock_also_after_a_restart() {
     let recovery = json!({"TableName": "music", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});
     call(&server, "UpdateContinuousBackups", recovery).await;
     let table = call(&server, "DescribeTable", json!({"TableName": "music"})).await;
-    let export = json!({"TableArn": table["Table"]["TableArn"], "S3Bucket": "files", "S3BucketOwner": "111122223333"});
+    let export = json!({"TableArn": table["Table"]["TableArn"], "S3Bucket": "files", "S3BucketOwner": "111122223333", "ClientToken": "once"});
     call(&server, "ExportTableToPointInTime", export).await;
     advance(40 * 86_400).await;
     send(&server, "PUT /files/new", &[], b"x").await;

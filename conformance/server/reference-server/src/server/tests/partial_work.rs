@@ -179,9 +179,9 @@ async fn a_denied_transfer_is_accepted_and_then_fails_without_a_trace() {
     let shop = Shop::open(Config::default()).await;
     shop.fault("ExportTableToPointInTime", "access_denied")
         .await;
-    let input = json!({"TableArn": arn("orders"), "S3Bucket": "files"});
     for status in ["FAILED", "COMPLETED"] {
-        let started = shop.call("ExportTableToPointInTime", input.clone()).await;
+        let input = json!({"TableArn": arn("orders"), "S3Bucket": "files", "ClientToken": status});
+        let started = shop.call("ExportTableToPointInTime", input).await;
         assert_eq!(started["ExportDescription"]["ExportStatus"], "IN_PROGRESS");
         let id = json!({"ExportArn": started["ExportDescription"]["ExportArn"]});
         let ended = &shop.call("DescribeExport", id).await["ExportDescription"];

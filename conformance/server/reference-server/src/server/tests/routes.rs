@@ -53,23 +53,19 @@ async fn other_paths_are_not_found() {
 }
 
 #[tokio::test]
-async fn a_wrong_method_gets_405_with_an_allow_header() {
+async fn a_wrong_method_gets_404_as_on_aws_and_405_on_the_servers_own_routes() {
     let server = start(ClockKind::Manual).await;
-    for line in [
-        "PUT /",
-        "DELETE /",
-        "OPTIONS /",
-        "PATCH /_lookback/clock",
-        "NONSENSE /",
-    ] {
+    for line in ["PUT /", "DELETE /", "OPTIONS /", "NONSENSE /"] {
         let raw = round_trip(server.addr(), &request(line, &[], b"{}")).await;
-        assert_eq!(
-            (raw.status, raw.header("allow")),
-            (405, Some("GET, POST")),
-            "{line}"
-        );
-        assert_eq!(raw.error(), "UnknownOperationException", "{line}");
+        assert_eq!(raw.status, 404, "{line}");
     }
+    let raw = round_trip(
+        server.addr(),
+        &request("PATCH /_lookback/clock", &[], b"{}"),
+    )
+    .await;
+    assert_eq!((raw.status, raw.header("allow")), (405, Some("GET, POST")));
+    assert_eq!(raw.error(), "UnknownOperationException");
 }
 
 #[tokio::test]

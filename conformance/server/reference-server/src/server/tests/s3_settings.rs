@@ -431,8 +431,8 @@ async fn a_misspelt_policy_is_rejected() {
 async fn a_denial_that_cannot_be_enforced_is_refused_and_not_stored() {
     let files = Files::open(Location::Memory).await;
     let user = json!({"AWS": "arn:aws:iam::111122223333:user/ann"});
-    let insecure = json!({"Bool": {"aws:SecureTransport": "false"}});
-    for (member, value) in [("Principal", user), ("Condition", insecure)] {
+    let without_mfa = json!({"Bool": {"aws:MultiFactorAuthPresent": "false"}});
+    for (member, value) in [("Principal", user), ("Condition", without_mfa)] {
         let mut statement =
             json!({"Effect": "Deny", "Principal": "*", "Action": "s3:*", "Resource": "*"});
         statement[member] = value;

@@ -5,9 +5,6 @@ use serde_json::{Value, json};
 
 use super::{Application, Call, Memory, NO_CHANGE, Reply};
 
-/// How long after DeleteTable a SYSTEM backup is dated.
-const SYSTEM_BACKUP_DELAY_S: f64 = 3.0;
-
 fn restore() -> Value {
     json!(["RestoreTableFromBackup", { "BackupArn": "${backup}", "TargetTableName": "copy" }])
 }
@@ -94,13 +91,6 @@ pub const ALL: &[Application] = &[
                 ["RestoreTableToPointInTime", restore]
             ])
         },
-        ..NO_CHANGE
-    },
-    Application {
-        records: &["21.17"],
-        before: name_system_backups_as_the_server_does,
-        after: date_system_backups_later,
-        occasion: || json!([["DeleteTable", { "TableName": "music" }], 30, ["ListBackups", { "BackupType": "SYSTEM" }]]),
         ..NO_CHANGE
     },
     Application {
@@ -220,68 +210,6 @@ fn reject_a_restore_to_a_new_window(call: &mut Call, memory: &mut Memory) -> Opt
     let message = "Point in time recovery is not enabled for table";
     (is_to_earliest && call.now_s < earliest_s + 90.0)
         .then(|| Reply::error("PointInTimeRecoveryUnavailableException", message))
-}
-
-/// Shifts the time in the id of each SYSTEM backup that a text names.
-fn shift_ids(text: &str, by_s: f64) -> String {
-    let mut shifted = text.to_owned();
-    for (end, _) in text.match_indices("-00000000") {
-        let digits = end.saturating_sub(14)..end;
-        if let Some(Ok(time_ms)) = text.get(digits.clone()).map(str::parse::<i64>) {
-            let time_ms = (time_ms + (by_s * 1e3) as i64).clamp(0, 99_999_999_999_999);
-            shifted.replace_range(digits, &format!("{time_ms:014}"));
-        }
-    }
-    shifted
-}
-
-fn shift_time(object: &mut Value, name: &str, by_s: f64) {
-    if let Some(time_s) = object[name].as_f64() {
-        object[name] = json!(((time_s + by_s) * 1e3).round() / 1e3);
-    }
-}
-
-fn name_system_backups_as_the_server_does(call: &mut Call, _: &mut Memory) -> Option<Reply> {
-    for name in ["BackupArn", "ExclusiveStartBackupArn"] {
-        if let Some(arn) = call.input[name].as_str() {
-            call.input[name] = shift_ids(arn, -SYSTEM_BACKUP_DELAY_S).into();
-        }
-    }
-    if call.input["BackupType"] == "SYSTEM" {
-        for name in ["TimeRangeLowerBound", "TimeRangeUpperBound"] {
-            shift_time(&mut call.input, name, -SYSTEM_BACKUP_DELAY_S);
-        }
-    }
-    None
-}
-
-fn date_system_backups_later(call: &Call, _: &mut Memory, reply: &mut Reply) {
-    fn shift(value: &mut Value) {
-        let is_system = |name| {
-            value[name]
-                .as_str()
-                .is_some_and(|it| it.ends_with("-00000000"))
-        };
-        if is_system("BackupArn") || is_system("SourceBackupArn") {
-            for name in [
-                "BackupCreationDateTime",
-                "BackupExpiryDateTime",
-                "RestoreDateTime",
-            ] {
-                shift_time(value, name, SYSTEM_BACKUP_DELAY_S);
-            }
-        }
-        match value {
-            Value::String(text) => *text = shift_ids(text, SYSTEM_BACKUP_DELAY_S),
-            Value::Array(elements) => elements.iter_mut().for_each(shift),
-            Value::Object(fields) => fields.values_mut().for_each(shift),
-            _ => {}
-        }
-    }
-    let operation = &call.request.operation;
-    if operation.contains("Backup") || operation.ends_with("Table") {
-        shift(&mut reply.body);
-    }
 }
 
 fn reject_an_export_of_a_second_ago(call: &mut Call, _: &mut Memory) -> Option<Reply> {

@@ -1,7 +1,14 @@
 //! The records about tables, their capacity, and calls that meet at one item.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use lookback_protocol::error::ServiceError;
+use lookback_protocol::expression::{Placeholders, Update};
+use lookback_protocol::item_op::update::check_expression_size;
+use lookback_protocol::value::Item;
+use lookback_protocol::wire::{WireItem, item_from_wire};
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::tests::definition;
@@ -18,6 +25,13 @@ fn put() -> Value {
     json!({ "TableName": "music", "Item": { "pk": { "S": "a" } } })
 }
 
+fn update(mut request: Value, value: Value) -> Value {
+    request["TableName"] = json!("music");
+    request["Key"] = put()["Item"].take();
+    request["ExpressionAttributeValues"] = json!({ ":v": value });
+    json!([["UpdateItem", request]])
+}
+
 fn switch_to_provisioned() -> Value {
     let units = json!({ "ReadCapacityUnits": 1, "WriteCapacityUnits": 1 });
     let index = json!({ "Update": { "IndexName": "by-artist", "ProvisionedThroughput": units } });
@@ -27,8 +41,8 @@ fn switch_to_provisioned() -> Value {
 pub const ALL: &[Application] = &[
     Application {
         records: &["20.13", "21.5"],
-        settings: |settings| settings.choices.typical_creation_us = 22_000_000,
-        occasion: || json!([["CreateTable", definition("new")], 14, ["DescribeTable", { "TableName": "new" }]]),
+        settings: |settings| settings.choices.typical_creation_us = 10_000_000,
+        occasion: || json!([["CreateTable", definition("new")], 20, ["DescribeTable", { "TableName": "new" }]]),
         ..NO_CHANGE
     },
     // The model has one duration for all updates, so the others are slower than any record says.
@@ -79,6 +93,28 @@ pub const ALL: &[Application] = &[
         ..NO_CHANGE
     },
     Application {
+        records: &["13.14", "13.15"],
+        before: limit_an_update_expression,
+        occasion: || {
+            update(
+                json!({ "UpdateExpression": "SET v = :v" }),
+                json!({ "S": "x".repeat(409_590) }),
+            )
+        },
+        ..NO_CHANGE
+    },
+    Application {
+        records: &["13.4"],
+        before: reject_a_deep_value,
+        occasion: || {
+            update(
+                json!({ "ConditionExpression": "v <> :v" }),
+                (0..32).fold(json!({ "S": "a" }), |inner, _| json!({ "L": [inner] })),
+            )
+        },
+        ..NO_CHANGE
+    },
+    Application {
         records: &["16.68"],
         before: limit_changes_of_tags,
         occasion: || json!([{ "times": 2, "call": ["TagResource", { "ResourceArn": "${arn}", "Tags": [{ "Key": "a", "Value": "b" }] }] }]),
@@ -95,6 +131,38 @@ pub const ALL: &[Application] = &[
         ..NO_CHANGE
     },
 ];
+
+/// The values behind the placeholders of an UpdateItem, as an item may have them.
+fn values_of_update(call: &Call) -> Option<Result<Item, ServiceError>> {
+    let values = call
+        .input
+        .get("ExpressionAttributeValues")
+        .filter(|_| call.is("UpdateItem"))?;
+    Some(item_from_wire(WireItem::deserialize(values).ok()?))
+}
+
+fn limit_an_update_expression(call: &mut Call, _: &mut Memory) -> Option<Reply> {
+    let values = values_of_update(call)?.ok()?;
+    let values = BTreeMap::from_iter(
+        values
+            .iter()
+            .map(|(name, it)| (name.to_string(), it.clone())),
+    );
+    let names = Option::deserialize(&call.input["ExpressionAttributeNames"]).ok()?;
+    let mut placeholders = Placeholders::new(names.as_ref(), Some(&values)).ok()?;
+    let update = Update::parse(call.input["UpdateExpression"].as_str()?, &mut placeholders).ok()?;
+    let message = check_expression_size(&update).err()?.message?;
+    Some(Reply::error("ValidationException", &message))
+}
+
+/// A fault of the names still comes first.
+fn reject_a_deep_value(call: &mut Call, _: &mut Memory) -> Option<Reply> {
+    let message = values_of_update(call)?.err()?.with_error_count().message?;
+    let names = Option::deserialize(&call.input["ExpressionAttributeNames"]).ok()?;
+    Placeholders::new(names.as_ref(), None).ok()?;
+    let is_alone = message.contains("Nesting Levels") && !call.input.to_string().contains("Return");
+    is_alone.then(|| Reply::error("ValidationException", &message))
+}
 
 fn prolong_changes_of_a_destination(call: &Call, memory: &mut Memory, reply: &mut Reply) {
     let Some(Value::Array(destinations)) = reply.body.get_mut("KinesisDataStreamDestinations")

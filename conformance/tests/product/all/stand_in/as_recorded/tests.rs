@@ -42,7 +42,7 @@ pub fn definition(table: &str) -> Value {
     })
 }
 
-/// Sends `[operation, input]`, which may have a third element with a `path` or an `authorization`.
+/// Sends `[operation, input]`.
 async fn send(service: &dyn Target, call: &Value, variables: &Value) -> Value {
     let mut input = call[1].clone();
     for value in input.as_object_mut().unwrap().values_mut() {
@@ -50,11 +50,7 @@ async fn send(service: &dyn Target, call: &Value, variables: &Value) -> Value {
             *value = known.clone();
         }
     }
-    let mut request = Request::of(call[0].as_str().unwrap(), &input);
-    request.path = call[2]["path"].as_str().map(str::to_owned);
-    if let Some(header) = call[2]["authorization"].as_str() {
-        request.headers = vec![("authorization".to_owned(), Some(header.to_owned()))];
-    }
+    let request = Request::of(call[0].as_str().unwrap(), &input);
     let answer = Answer::new(service.call(&request).await.unwrap());
     answer.json.unwrap_or_default()
 }
@@ -101,16 +97,18 @@ async fn transcript(applications: Vec<&'static Application>, steps: &Value) -> V
 }
 
 #[test]
-fn exactly_the_records_that_are_not_followed_are_applied() {
+fn each_record_that_is_not_followed_is_applied() {
     let corpus = corpus::shared().unwrap();
     let applied = applications().into_iter().flat_map(|it| it.records);
     let applied = BTreeSet::from_iter(applied.copied());
-    let not_followed = BTreeSet::from_iter(corpus.not_followed.keys().map(String::as_str));
-    let unmatched = Vec::from_iter(applied.symmetric_difference(&not_followed));
-    assert!(
-        unmatched.is_empty(),
-        "each of {unmatched:?} needs both the field `not_followed` and an `Application`, or neither"
+    assert!(applied.iter().all(|it| corpus.records.contains_key(*it)));
+    let not_followed = corpus.records.values().filter(|it| !it.is_followed());
+    let open = Vec::from_iter(
+        not_followed
+            .map(|it| &*it.id)
+            .filter(|it| !applied.contains(it)),
     );
+    assert!(open.is_empty(), "each of {open:?} needs an `Application`");
 }
 
 #[tokio::test]

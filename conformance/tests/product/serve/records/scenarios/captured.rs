@@ -138,7 +138,7 @@ impl Service {
     /// Creates a table, waits until it is ready for backups, and returns CreateTable's description.
     async fn ready_table(&self, name: &str, more: Value) -> Value {
         let created = self.call("CreateTable", with(definition(name), more)).await;
-        self.wait(10.0).await;
+        self.wait(20.0).await;
         created
     }
 

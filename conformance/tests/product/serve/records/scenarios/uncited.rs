@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{Service, definition, has, table};
 
-fn with(mut object: Value, more: Value) -> Value {
+pub(super) fn with(mut object: Value, more: Value) -> Value {
     let fields = more.as_object().unwrap().clone();
     object.as_object_mut().unwrap().extend(fields);
     object
@@ -29,7 +29,12 @@ impl Service {
     }
 
     /// Demands that the response to a call contains a text.
-    async fn mentions(&mut self, id: &'static str, call: (&str, Value), recorded: &'static str) {
+    pub(super) async fn mentions(
+        &mut self,
+        id: &'static str,
+        call: (&str, Value),
+        recorded: &'static str,
+    ) {
         let response = self.send(call.0, &call.1).await;
         self.shows(id, (!has(recorded)(&response)).then_some(response), None);
     }
@@ -197,6 +202,36 @@ impl Service {
             };
             let answer = Answer::new(server.endpoint.call(&request).await.unwrap());
             self.shows("19.10", answer.error(), Some(recorded));
+        }
+        let without = |name: &str| (name.to_owned(), None);
+        let incomplete = (
+            "authorization".to_owned(),
+            Some("AWS4-HMAC-SHA256 Credential=a".to_owned()),
+        );
+        for (id, path, headers, recorded) in [
+            (
+                "16.46",
+                "/?X-Amz-Algorithm=AWS4-HMAC-SHA256",
+                vec![],
+                r#"#InvalidSignatureException"}"#,
+            ),
+            (
+                "16.47",
+                "/",
+                vec![incomplete, without("x-amz-date")],
+                "'SignedHeaders' parameter. Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header. (Hashed with SHA-256 and encoded with Base64) Authorization=",
+            ),
+        ] {
+            let path = Some(path.to_owned());
+            let request = Request {
+                path,
+                headers,
+                ..Request::of("ListTables", &json!({}))
+            };
+            let response = Answer::new(server.endpoint.call(&request).await.unwrap())
+                .json
+                .unwrap();
+            self.shows(id, (!has(recorded)(&response)).then_some(response), None);
         }
     }
 }

@@ -37,7 +37,7 @@ impl StoreAndOracle {
             ..StoreWithClock::default()
         };
         let mut recovery = PointInTimeRecovery::default();
-        recovery.enable(ORIGIN, Some(1), 0);
+        recovery.enable(ORIGIN, 0, Some(1), 0);
         let window = recovery.window().copied();
         actual.store.retention_mut().set_window(window);
         Self {

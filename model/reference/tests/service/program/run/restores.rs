@@ -95,9 +95,9 @@ impl ProgramRunner {
             target,
             source,
             content: ExpectedContent::At {
-                // The window's start is rounded down to a second, so it may precede the enabling of recovery. A restore
-                // to such a time returns the state at enabling.
-                at_us: restored_us.max(window.unwrap().enabled_us),
+                at_us: window
+                    .unwrap()
+                    .restored_us(restored_us, requested_us.is_some()),
                 snapshot_count: self.histories[source].snapshot_count(),
             },
         });

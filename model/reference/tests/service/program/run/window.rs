@@ -17,7 +17,7 @@ impl ProgramRunner {
         let input = json!({"TableName": name, "PointInTimeRecoverySpecification": specification});
         match self.aws.call("UpdateContinuousBackups", input) {
             Ok(_) if self.aws.table_status(name) == "CREATING" => assert!(!enabled),
-            Ok(_) => {
+            Ok(body) => {
                 let now_us = self.aws.now_us;
                 let history = &mut self.histories[self.history_index_by_name[name]];
                 match (&mut history.window, enabled) {
@@ -27,7 +27,13 @@ impl ProgramRunner {
                         self.tally.shortened_windows +=
                             usize::from(window.earliest_us(now_us) > before_us);
                     }
-                    (window, enabled) => *window = enabled.then(|| Window::new(now_us, days)),
+                    (window, true) => {
+                        let recovery =
+                            &body["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"];
+                        let start_us = timestamp_to_us(&recovery["EarliestRestorableDateTime"]);
+                        window.insert(Window::new(now_us, days)).start_at(start_us);
+                    }
+                    (window, false) => *window = None,
                 }
                 self.check_window(name);
             }

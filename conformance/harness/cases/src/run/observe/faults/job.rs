@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use lookback_client::fault::Shutdown;
 use lookback_client::ledger::{Resource, created_table_pointer};
+use lookback_client::tokens::token_field;
 use lookback_client::{Caller, Request};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::restart::{active_tables, check_tables, stop_and_start};
 use super::{has_error_among, is_not_found};
-use crate::case::fault::{errors_of_repetition, items_before_restart, token_field};
+use crate::case::fault::{errors_of_repetition, items_before_restart};
 use crate::finding::{Got, Harm};
 use crate::journal::Stop;
 use crate::json::{Json, anywhere, body_of};

@@ -3,11 +3,12 @@
 use std::time::{Duration, Instant};
 
 use lookback_client::fault::Cut;
+use lookback_client::tokens::token_field;
 use lookback_client::{Request, Unreachable};
 use serde_json::{Value, json};
 
 use super::{empty_answer, has_error_among, job};
-use crate::case::fault::{Fault, errors_of_overlap, errors_of_repetition, token_field};
+use crate::case::fault::{Fault, errors_of_overlap, errors_of_repetition};
 use crate::finding::{Got, Harm};
 use crate::journal::Stop;
 use crate::json::{Json, body_of};
