@@ -237,13 +237,14 @@ fn no_loss_passes_in_a_sample_of_the_cells() {
     assert_cells(|cell| {
         let is_sampled = match cell.question {
             Question::Case => true,
-            Question::Explore => cell.has_its_turn(),
-            Question::GeneratedPromises => cell.has_its_turn() && cell.clock == Clock::Real,
-            Question::Path | Question::Promises => {
-                cell.has_its_turn() && cell.clock == Clock::Preloaded && cell.mode == Mode::Plain
+            Question::Path => (cell.clock, cell.mode) == (Clock::Own, Mode::Plain),
+            Question::Promises => (cell.clock, cell.mode) == (Clock::Real, Mode::Baseline),
+            Question::GeneratedPromises => {
+                (cell.clock, cell.mode) == (Clock::Real, Mode::Expectations)
             }
+            Question::Explore => (cell.clock, cell.mode) == (Clock::Preloaded, Mode::Plain),
         };
-        is_sampled && !cell.is_of_quick_tier()
+        is_sampled && cell.has_its_turn() && !cell.is_of_quick_tier()
     });
 }
 

@@ -1,6 +1,6 @@
 //! The reference model, which loses one item, one backup or one table, once in all its processes together.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -53,7 +53,8 @@ struct Damage {
     writes: Vec<(i64, String)>,
     /// The time and the table of each backup, by its ARN.
     backups: BTreeMap<String, (i64, String)>,
-    restored_tables: BTreeSet<String>,
+    /// The restored tables that nobody has scanned yet, each with its restore's request and response.
+    unread_tables: BTreeMap<String, (Value, Value)>,
     /// The ARN of the backup, or the name of the table that is gone or has lost the item.
     name: Option<String>,
     item: Value,
@@ -67,15 +68,19 @@ fn not_found(error: &str) -> Answer {
 }
 
 impl Damage {
-    /// A backup may lack an item that was written within a minute of it, so that would be no loss.
-    fn has_certain_items(&self, backup_arn: &Value) -> bool {
-        let Some((backup_us, table)) = self.backups.get(backup_arn.as_str().unwrap()) else {
+    /// Whether a restored table has to have an item. It need not if the item was written within a minute of the backup.
+    fn is_certain(&self, item: &Value, (request, response): &(Value, Value)) -> bool {
+        let Some((backup_us, table)) = self.backups.get(request["BackupArn"].as_str().unwrap())
+        else {
             return false;
         };
-        let is_near = |(write_us, body): &(i64, String)| {
-            write_us.abs_diff(*backup_us) <= 60_000_000 && body.contains(table)
-        };
-        !self.writes.iter().any(is_near)
+        let key_name = &response["TableDescription"]["KeySchema"][0]["AttributeName"];
+        let key = item[key_name.as_str().unwrap()].to_string();
+        !self.writes.iter().any(|(write_us, body)| {
+            write_us.abs_diff(*backup_us) <= 60_000_000
+                && body.contains(table)
+                && body.contains(&key)
+        })
     }
 
     fn respond(&mut self, defect: Defect, call: Call<'_>) -> Answer {
@@ -98,23 +103,28 @@ impl Damage {
         let is_restore = operation == "RestoreTableFromBackup"
             && answer.status == 200
             && (!defect.needs_override || input["SSESpecificationOverride"].is_object());
-        if is_restore && (defect.lost != Lost::Item || self.has_certain_items(&input["BackupArn"]))
-        {
-            self.restored_tables
-                .insert(input["TargetTableName"].as_str().unwrap().to_owned());
+        if is_restore {
+            let table = input["TargetTableName"].as_str().unwrap().to_owned();
+            self.unread_tables
+                .insert(table, (input.clone(), output.clone()));
         }
-        let is_first_read = operation == "Scan"
+        let mut item = None;
+        if operation == "Scan"
             && input["IndexName"].is_null()
-            && !output["Items"][0].is_null()
-            && self.restored_tables.remove(name);
-        let is_due = if defect.lost == Lost::Backup {
-            is_restore
-        } else {
-            is_first_read
+            && let Some(items) = output["Items"].as_array()
+            && let Some(restore) = self.unread_tables.remove(name)
+        {
+            let can_be_lost =
+                |it: &&Value| defect.lost == Lost::Table || self.is_certain(it, &restore);
+            item = items.iter().find(can_be_lost).cloned();
+        }
+        let is_due = match defect.lost {
+            Lost::Backup => is_restore,
+            Lost::Item | Lost::Table => item.is_some(),
         };
         if is_due && File::create_new(STRUCK).is_ok() {
             self.name = Some(name.to_owned());
-            self.item = output["Items"][0].clone();
+            self.item = item.unwrap_or_default();
         }
         if self.name.as_deref() != Some(name) || operation.starts_with("Delete") {
             return answer;

@@ -277,7 +277,7 @@ fn one_early_program_has_every_retry() {
     });
     let ignores_token = mutant("", "")
         .on("ExportTableToPointInTime")
-        .ignores("ClientToken");
+        .handles(|model, call| model.forward_with_new_token(&call));
     let transactions = [Feature::Transactions, Feature::Tokens];
     for (service, features, clause) in [
         (faithful(), &transactions[..], None),

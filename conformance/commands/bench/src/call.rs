@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use lookback_client::{Answer, RawAnswer};
+use lookback_client::tokens::Tokens;
+use lookback_client::{Answer, RawAnswer, Request};
 use serde_json::Value;
 
 use crate::service::Service;
@@ -50,8 +51,9 @@ impl Caller {
     ///
     /// # Errors The operation is unsupported, or the request was rejected or got no response.
     pub async fn call(&mut self, operation: &str, body: &Value) -> Result<Value, Failure> {
-        let body = body.to_string();
-        let request = wire::operation(&self.host, operation, body.as_bytes());
+        let request = Request::of(operation, body);
+        let request = Tokens::random().fill_in(&request).into_owned();
+        let request = wire::operation(&self.host, operation, &request.body);
         let body = self.succeed(operation, &request).await?;
         serde_json::from_slice(&body)
             .map_err(|error| Failure::Other(format!("{operation}: no JSON: {error}")))

@@ -19,9 +19,9 @@ use serde_json::Value;
 pub(crate) use table::{REFUSALS, Refusal};
 
 use crate::operation::{Name, Operation};
-use crate::step::{call, call_on_table, define, error, no_such_table, variable};
+use crate::step::{call, call_on_table, define, error, no_such_table, status, variable};
 use crate::time::BAND_S;
-use crate::{Api, Known, Machine};
+use crate::{Api, Machine};
 
 /// The wish to send an invalid variant of the next request of `operation`. The state of `table` has been prepared for the obstacle.
 #[derive(Clone, Copy)]
@@ -61,7 +61,7 @@ impl Machine {
         self.define_computed_times(&mut input);
 
         let new_table = created_table(planned.operation.name(), &input).map(str::to_owned);
-        let expected = error(refusal.error.known("the error of an edited request"));
+        let expected = refusal.error.map_or_else(|| status(400), error);
         self.label_next_steps(&planned.obstacle.subject(), refusal.clause);
         self.send(call(planned.operation, input).expect(expected));
 

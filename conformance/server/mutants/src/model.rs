@@ -251,6 +251,13 @@ impl Model<'_> {
         }
     }
 
+    /// Forwards a request as if its ClientToken had never been seen. Without any, an export would be rejected.
+    pub fn forward_with_new_token(&mut self, call: &Call) -> Reply {
+        let number = self.recall("new tokens").as_u64().unwrap_or_default();
+        self.remember("new tokens", number + 1);
+        self.forward(&call.with("ClientToken", format!("new-{number}")))
+    }
+
     /// Advances the clock by `seconds` so that pending work finishes, then forwards the call.
     pub fn forward_after(&mut self, seconds: f64, call: &Call) -> Reply {
         self.advance(seconds);

@@ -260,7 +260,9 @@ pub fn of_exports() -> Vec<Mutant> {
                     && let [request, first] = &model.recall("export").list("")[..]
                 {
                     model.advance(1.0);
-                    let again = model.call(EXPORT, request.clone()).body;
+                    let again = model
+                        .forward_with_new_token(&Call::of(EXPORT, request))
+                        .body;
                     model.remember(first.text(""), again.text(arn));
                 }
                 reply

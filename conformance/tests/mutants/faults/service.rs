@@ -69,17 +69,22 @@ impl Defect {
                     entry.input.remove_at(path);
                 }
             }
-            Self::ForgetsTokens => log.iter_mut().for_each(|it| drop_tokens(&mut it.input)),
+            Self::ForgetsTokens => {
+                for (number, entry) in log.iter_mut().enumerate() {
+                    renew_tokens(&mut entry.input, number);
+                }
+            }
             _ => {}
         }
     }
 }
 
-fn drop_tokens(input: &mut Value) {
-    input
-        .as_object_mut()
-        .unwrap()
-        .retain(|name, _| !name.starts_with("Client"));
+/// Makes each token one that the model has not seen. Without any, it would reject an export.
+fn renew_tokens(input: &mut Value, number: usize) {
+    let members = input.as_object_mut().unwrap().iter_mut();
+    for (_, token) in members.filter(|(name, _)| name.starts_with("Client")) {
+        *token = json!(format!("new-{number}"));
+    }
 }
 
 pub fn backend(defect: Defect, choices: Choices) -> ModifiedBackend {
@@ -119,7 +124,7 @@ pub fn backend(defect: Defect, choices: Choices) -> ModifiedBackend {
             return response(200, &json!({}));
         }
         if defect == Defect::IgnoresTokens && call.input.is_object() {
-            drop_tokens(&mut call.input);
+            renew_tokens(&mut call.input, log.len());
         }
         let mut entry = Entry {
             now_us: call.now_us,

@@ -134,7 +134,7 @@ async fn wrong_items_on_a_path_that_the_baseline_was_never_asked_for_do_not_pass
         (operation == "CreateTable" && is_of_case).then_some("ValidationException")
     };
     let ran = against(stops_early, LOSES_ONE, folder.path(), RESTORE).await;
-    let is_named = ran.out.contains("no case got that far on the baseline");
+    let is_named = ran.out.contains("only the change has lost data: backup");
     assert!(ran.status == Some(3) && is_named, "{}", ran.out);
     let ran = against(stops_early, |_, _, _, _| None, folder.path(), RESTORE).await;
     assert_eq!(ran.status, Some(0), "{}", ran.out);
@@ -152,7 +152,18 @@ async fn an_operation_that_goes_is_worse_and_one_that_comes_shows_its_defects() 
         gone.out
     );
     let new = against(LACKS_RESTORES, LOSES_ONE, folder.path(), RESTORE).await;
-    assert_eq!(new.status, Some(0), "{}", new.out);
+    assert_eq!(new.status, Some(3), "{}", new.out);
+    let accept = new
+        .out
+        .split_once("--accept ")
+        .unwrap()
+        .1
+        .lines()
+        .next()
+        .unwrap();
+    let options = format!("{RESTORE} --accept {accept}");
+    let accepted = against(LACKS_RESTORES, LOSES_ONE, folder.path(), &options).await;
+    assert_eq!(accepted.status, Some(0), "{}", accepted.out);
     assert!(
         new.out
             .contains("newly visible: the restore of a backup lacks 1 item")

@@ -15,8 +15,12 @@ const OUTDATED: &str =
 pub(super) fn of_results(runs: &[CaseResult], criteria: &Criteria, repeat: &str) -> Losses {
     let mut all = Vec::new();
     for run in runs {
-        for mut loss in criteria.losses_of(run) {
-            if criteria.needs_update(run) && criteria.standing_of(run) == Standing::Unsettled {
+        let losses = criteria.losses_of(run);
+        let is_outdated = !losses.is_empty()
+            && criteria.needs_update(run)
+            && criteria.standing_of(run) == Standing::Unsettled;
+        for mut loss in losses {
+            if is_outdated {
                 loss.doubt.get_or_insert_with(|| OUTDATED.to_owned());
             }
             loss.repeat = format!("{repeat} --case {}", run.id);

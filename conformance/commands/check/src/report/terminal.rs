@@ -119,7 +119,7 @@ fn table_of_paths(paths: &PathsRow, report: &Report, remarks_max: usize) -> Stri
 fn what_got_worse(report: &Report, cases: &[&CaseReport], layout: Layout) -> String {
     let unexpected = cases
         .iter()
-        .filter(|it| it.standing == Standing::Unexpected);
+        .filter(|it| it.standing == Standing::Unexpected && !it.is_repair());
     let (listed, unlisted): (Vec<&&CaseReport>, Vec<_>) =
         unexpected.partition(|it| it.expected.is_some());
     let mut lines = Lines::new(0, 11, layout.columns);

@@ -1,11 +1,13 @@
 //! Which losses of a result the user's expectations list. Nothing else excuses one: not the age of the file, a tier, or weak evidence
 //! for the rest of its case.
 
+use std::cell::LazyCell;
+
 use lookback_reporting::losses::{Excuse, Loss};
 
 use super::changes::Change;
 use super::{Criteria, Expectations};
-use crate::finding::{Finding, Findings, Tier};
+use crate::finding::{Finding, Findings, StepId, Tier};
 use crate::knowledge::{Weight, losses_at};
 use crate::verdict::{CaseResult, Verdict};
 
@@ -21,12 +23,17 @@ impl Criteria {
             .losses
             .iter()
             .map(|it| (it.entry.to_loss(), &*it.finding));
+        let file = self.rules.expectations.as_ref();
+        // A case may have hundreds of losses, and a comparison with the file goes through all of them.
+        let changed_steps =
+            LazyCell::new(|| file.map(|it| it.changed_steps(run)).unwrap_or_default());
         let mut losses = Vec::new();
         for (loss, finding) in seen.chain(stored) {
             let alone = Findings(vec![finding.clone()]);
             if self.weight(&run.id, Some(&alone)) == Weight::Firm {
-                let file = self.rules.expectations.as_ref();
-                let is_listed = file.is_some_and(|it| it.lists_loss(run, &loss, finding));
+                let is_changed = || changed_steps.contains(&&finding.step);
+                let is_listed =
+                    file.is_some_and(|it| it.lists_loss(run, &loss, finding, is_changed));
                 losses.push(Loss {
                     excuse: is_listed.then_some(Excuse::Expectations),
                     ..loss
@@ -38,7 +45,27 @@ impl Criteria {
 }
 
 impl Expectations {
-    fn lists_loss(&self, run: &CaseResult, loss: &Loss, finding: &Finding) -> bool {
+    /// The steps at which a known failure has a difference that its entry lacks.
+    fn changed_steps<'r>(&self, run: &'r CaseResult) -> Vec<&'r StepId> {
+        let Some((known, failure)) = self.differences.get(&run.id).zip(run.failure.as_ref()) else {
+            return Vec::new();
+        };
+        let (_, changes) = known.compare(failure, Tier::Wording);
+        let steps = changes.iter().filter_map(|change| match change {
+            Change::New { position, .. } => Some(&failure.0.get(*position)?.step),
+            Change::Gone { .. } => None,
+        });
+        steps.collect()
+    }
+
+    /// `is_changed` says whether the step of the loss is one of the [changed](Self::changed_steps) ones.
+    fn lists_loss(
+        &self,
+        run: &CaseResult,
+        loss: &Loss,
+        finding: &Finding,
+        is_changed: impl Fn() -> bool,
+    ) -> bool {
         if self.goes_by_causes(&run.id) {
             return self.lists_cause_of(finding);
         }
@@ -59,12 +86,7 @@ impl Expectations {
                 .filter(|it| it.early_end_verdict().is_some());
             return known.has(finding) || ends.any(|it| it.step == finding.step && known.has(it));
         }
-        let (_, changes) = known.compare(failure, Tier::Wording);
-        let is_new = changes.iter().any(|change| {
-            matches!(change, Change::New { position, .. }
-                if failure.0.get(*position).is_some_and(|it| it.step == finding.step))
-        });
         // Further runs have shown that the listed loss has no fixed size.
-        (!is_new || run.trail.loss_varies) && known.has_step_of(finding)
+        (run.trail.loss_varies || !is_changed()) && known.has_step_of(finding)
     }
 }

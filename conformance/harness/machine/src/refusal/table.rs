@@ -149,7 +149,7 @@ pub(crate) const REFUSALS: &[Refusal] = &[
     Refusal {
         obstacle: Obstacle::LongPeriod,
         operations: &[Api::ExportTableToPointInTime],
-        error: Some("InvalidExportTimeException"),
+        error: None,
         clause: "EXPORT-INCR-007",
     },
     Refusal {

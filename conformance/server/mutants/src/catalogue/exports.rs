@@ -46,7 +46,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("export-client-token-is-ignored", "EXPORT-API-002")
             .does("An export's ClientToken is ignored.")
             .on(EXPORT)
-            .ignores("ClientToken"),
+            .handles(|model, call| model.forward_with_new_token(&call)),
         mutant("exports-are-kept-for-ever", "EXPORT-API-015")
             .does("DescribeExport still returns an export after its record should have expired.")
             .on("DescribeExport")

@@ -44,7 +44,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("empty-list-of-tags-is-accepted", "TAG-006")
             .does("TagResource succeeds without a tag.")
             .on("TagResource")
-            .on_error("at least one tag")
+            .on_error("Atleast one Tag")
             .returns(Value::Null),
         mutant("deleting-table-rejects-time-to-live", "TTL-009")
             .does("UpdateTimeToLive is rejected for a table that is DELETING.")

@@ -36,18 +36,6 @@ pub fn mutants() -> Vec<Mutant> {
             .on("TransactGetItems")
             .on_error("multiple operations")
             .returns(json!({ "Responses": [{}, {}] })),
-        mutant("unmatched-projection-returns-empty-item", "ITEM-018")
-            .does("TransactGetItems returns an empty Item if a projection matches no attribute.")
-            .on("TransactGetItems")
-            .edits_response(|_, call, body| {
-                let members = call.body.list("/TransactItems");
-                for (member, response) in members.iter().zip(body.children_mut("/Responses")) {
-                    let is_projected = member["Get"]["ProjectionExpression"].is_string();
-                    if is_projected && response.get("Item").is_none() {
-                        response.put("/Item", json!({}));
-                    }
-                }
-            }),
         mutant(
             "transaction-checks-tables-before-validation",
             "VALIDATION-029",

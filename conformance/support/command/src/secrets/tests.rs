@@ -90,6 +90,21 @@ fn a_value_that_could_be_a_word_is_hidden_only_in_the_log() {
 }
 
 #[test]
+fn a_word_beside_its_name_is_hidden_in_a_list_or_a_map_of_the_log() {
+    let command = "PIN=opensesame service --password letmein";
+    let secrets = secrets(&["--start-cmd", command], &[]);
+    for line in [
+        "['service', '--password', 'letmein'] {'PIN': 'opensesame'}",
+        r#"["--password", "letmein"] {"PIN": "opensesame"}"#,
+        r#"["--password","letmein"] {"PIN":"opensesame"}"#,
+        "[--password, letmein] { PIN: 'opensesame' } PIN: opensesame",
+    ] {
+        let expected = line.replace("letmein", "***").replace("opensesame", "***");
+        assert_eq!(hide(line, &secrets.masks_of_log), expected);
+    }
+}
+
+#[test]
 fn what_reports_have_to_name_stays() {
     let command = "emulator-2.1 us-east-1 AES256 127.0.0.1 111122223333 http://127.0.0.1:9000 --name mine-1.2";
     let secrets = secrets(&["--start-cmd", command, "--target", "mine-1.2"], &[]);

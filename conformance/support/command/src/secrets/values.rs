@@ -12,11 +12,16 @@ use regex_lite::Regex;
 use super::{Environment, Masks};
 use crate::start_command::{program_of, words};
 
+/// What stands between a name and its value where a log repeats the command, lists its arguments, or prints its environment.
+const SEPARATORS: [&str; 11] = [
+    "=", " ", ": ", "', '", "\", \"", "\",\"", ", ", "': '", "\": \"", "\":\"", ": '",
+];
+
 #[derive(Default)]
 pub(super) struct Values {
     /// Whole values, and their parts between punctuation. The names of options, variables, programs and files are none.
     all: BTreeSet<String>,
-    /// Each value after its `NAME=` or `--name `, as in a log that repeats the command.
+    /// The name of each variable or option, with its value.
     named: BTreeSet<(String, String)>,
 }
 
@@ -55,9 +60,9 @@ impl Values {
             match word.split_once('=').filter(|it| is_name(it.0)) {
                 // Base64 ends with this sign.
                 Some((name, value)) if !value.trim_matches('=').is_empty() => {
-                    self.add(Some(format!("{name}=")), value);
+                    self.add(Some(name.to_owned()), value);
                 }
-                _ if word.starts_with('-') => option = Some(format!("{word} ")),
+                _ if word.starts_with('-') => option = Some(word),
                 _ if word.ends_with(&program) => {}
                 _ => self.add(before, &word),
             }
@@ -74,11 +79,11 @@ impl Values {
         self.all.retain(|it| !program.contains(it));
     }
 
-    fn add(&mut self, before: Option<String>, value: &str) {
+    fn add(&mut self, name: Option<String>, value: &str) {
         if is_public(value) {
             return;
         }
-        self.named.extend(before.map(|it| (it, value.to_owned())));
+        self.named.extend(name.map(|it| (it, value.to_owned())));
         let fields = value.split(|it: char| it.is_whitespace() || "\"'=:,;{}[]()".contains(it));
         let fields = fields.filter(|it| !it.starts_with(['-', '$']) && !is_public(it));
         let parts = fields.flat_map(|it| it.split(['&', '?', '@']).chain([it]));
@@ -108,9 +113,9 @@ impl Values {
         let alone = self
             .possible_secrets()
             .map(|it| (it.to_owned(), mask.to_owned()));
-        let named = self.named.iter();
-        let named =
-            named.map(|(before, value)| (format!("{before}{value}"), format!("{before}{mask}")));
+        let named = self.named.iter().flat_map(|(name, value)| {
+            SEPARATORS.map(|it| (format!("{name}{it}{value}"), format!("{name}{it}{mask}")))
+        });
         alone.chain(named).collect()
     }
 }

@@ -185,6 +185,20 @@ async fn a_change_of_tags_may_be_refused_for_a_while_but_not_for_ever() {
 }
 
 #[tokio::test]
+async fn a_new_member_of_a_read_accuses_no_write_but_a_lost_item_does() {
+    let has_more: Behaviour = |call, _| match call.operation {
+        "GetItem" => edited(call, |body| body["SomethingNew"] = json!(1)),
+        _ => call.forward(),
+    };
+    assert_eq!(accused(has_more).await, ["GetItem"]);
+    let has_less: Behaviour = |call, _| match call.operation {
+        "GetItem" => edited(call, remove_item),
+        _ => call.forward(),
+    };
+    assert!(accused(has_less).await.contains(&"UpdateItem".to_owned()));
+}
+
+#[tokio::test]
 async fn a_global_index_may_lag() {
     let choices = Choices {
         applies_to: [ChoiceKind::IndexLag].into_iter().collect(),

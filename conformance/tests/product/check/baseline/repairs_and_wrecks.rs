@@ -302,7 +302,7 @@ async fn a_new_kind_of_table_hides_no_loss_on_a_path_that_was_right() {
     let builds = [(no_local_index, UNEDITED), (FAITHFUL, loses_an_item)];
     let text = gate_of(builds, case, 3).await;
     assert!(
-        text.contains("backup: the change has wrong items"),
+        text.contains("only the change has lost data: backup"),
         "{text}"
     );
     gate([no_local_index, FAITHFUL], case, 0).await;

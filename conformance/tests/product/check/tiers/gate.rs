@@ -73,10 +73,11 @@ async fn only_a_step_down_counts_against_the_file_of_an_earlier_release() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_a_case_that_is_newer_than_the_file_may_fail() {
+async fn only_a_case_that_is_newer_than_the_file_and_loses_nothing_may_fail() {
+    let no_name: Defect = |_, body| remove_member(body, "/BackupDetails", "BackupName");
     let (passed, failed) = (
         run(&[], RESTORE_CASE).await,
-        run(&[DROP_ALL_ITEMS], RESTORE_CASE).await,
+        run(&[no_name], RESTORE_CASE).await,
     );
     let other = run(&[], "restore/answer-says-creating").await;
     let written_by = |release: &[_], runs: &[CaseResult]| {
@@ -125,6 +126,8 @@ async fn only_a_case_that_is_newer_than_the_file_may_fail() {
         );
         assert!(text.contains(RESTORE_CASE), "{name}: {text}");
     }
+    let lost = run(&[DROP_ALL_ITEMS], RESTORE_CASE).await;
+    assert_eq!(status(&lost, &lacks_case), 1, "a new case with a loss");
     let strict = Rules {
         expectations: Some(lacks_case.clone()),
         strict: true,

@@ -284,7 +284,7 @@ impl Sources<'_> {
         entry = entry.with("step", steps_in_case(examples, &first.case.id));
         let rule = rule_of_finding(finding, &[first.case.clause()]);
         if let Some(clause) = rule.and_then(|it| self.corpus.clauses.get(it)) {
-            entry = entry.with("clause", format!("{} ({})", clause.statement, clause.id));
+            entry = entry.with("clause", clause.citation());
         }
         // The insight may be about a defect that the other build has too.
         let is_alone = sighting.difference.other.is_none_or(|it| !it.is_wrong());

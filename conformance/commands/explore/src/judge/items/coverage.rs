@@ -41,8 +41,8 @@ pub const OPERATIONS: [&str; 21] = [
 
 /// Parameters that need not be covered. Other services lack replicas, vectors, policies and these capacity settings, and
 /// `NextToken` is never needed, because a table cannot have enough tags for a second page. `Unknown` is not part of the API:
-/// the generator adds it to deliberately malformed requests.
-const EXCLUDED_PARAMETERS: [&str; 15] = [
+/// the generator adds it to deliberately malformed requests. No SDK has `TableThroughputMode`.
+const EXCLUDED_PARAMETERS: [&str; 16] = [
     "DisassociationProtectionEnabled",
     "GlobalTableSettingsReplicationMode",
     "GlobalTableSourceArn",
@@ -54,6 +54,7 @@ const EXCLUDED_PARAMETERS: [&str; 15] = [
     "ResourcePolicy",
     "SSESpecification",
     "StreamSpecification",
+    "TableThroughputMode",
     "VectorIndexUpdates",
     "VectorIndexes",
     "WarmThroughput",

@@ -309,7 +309,9 @@ impl Comparison<'_> {
             if self.is_throttled(exchange) {
                 return Next::Stop;
             }
-            let causes = self.causes(exchange);
+            let mut causes = self.causes(exchange);
+            // That says nothing about the write, and the program's own reads show it.
+            causes.retain(|cause| !cause.is_of_unknown_member());
             if self.is_spoilt_by(&causes) {
                 return Next::Stop;
             }

@@ -43,6 +43,12 @@ impl ItemCause {
         self.ruling(request).map_or(Weight::Firm, RowRuling::weight)
     }
 
+    /// Whether the response has a member that the API lacks.
+    pub(crate) fn is_of_unknown_member(&self) -> bool {
+        self.kind == DifferenceKind::Body
+            && matches!(self.ruling_of_body(), Some(RowRuling::UnknownMember))
+    }
+
     /// Why the difference is not [firm](Weight::Firm).
     pub(crate) fn doubt(&self, request: &str) -> Option<&'static str> {
         self.ruling(request)?.excuse()

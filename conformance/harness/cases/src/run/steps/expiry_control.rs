@@ -12,6 +12,9 @@ use crate::run::observe::session::Session;
 use crate::run::schedule::attempt::run_alone;
 use crate::run::{Answer, Options, Verdict};
 
+/// The id of the control.
+pub const ID: &str = "own/expiry-control";
+
 const WANTED: &str =
     "no item: its time to live has passed, and expired items of other tables are deleted";
 
@@ -57,7 +60,7 @@ pub async fn judge_unmet_precondition(
 }
 
 async fn expires_elsewhere(session: &Session<'_>) -> bool {
-    let Ok(control) = load::parse("own/expiry-control", "", CONTROL) else {
+    let Ok(control) = load::parse(ID, "", CONTROL) else {
         return false;
     };
     let options = Options {

@@ -21,7 +21,6 @@ impl Service {
         self.model = Model::new(Settings {
             choices: Choices::typical(),
             throttling: Throttling::Observed,
-            ..Settings::default()
         });
         let arn = self.create("limited", 0).await;
         let missing = json!({ "BackupArn": format!("{}/backup/01700000000000-0123abcd", arn.as_str().unwrap()) });
@@ -58,13 +57,14 @@ impl Service {
             json!({ "ResourceArn": arn, "Policy": json!({ "Statement": [statement] }).to_string() })
         };
         self.call("PutResourcePolicy", put("dynamodb:Scan")).await;
-        let waited_s = self
-            .until(
-                "PutResourcePolicy",
-                put("dynamodb:Query"),
-                has("RevisionId"),
+        for (wait_s, recorded) in [(14.5, "within the previous 15000"), (0.6, "RevisionId")] {
+            self.wait(wait_s).await;
+            self.mentions(
+                "18.7",
+                ("PutResourcePolicy", put("dynamodb:Query")),
+                recorded,
             )
             .await;
-        self.takes("18.7", waited_s, 14.9..=15.2);
+        }
     }
 }

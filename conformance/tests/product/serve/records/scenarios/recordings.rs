@@ -1,6 +1,7 @@
 //! One example of each rule that was learnt from AWS's recordings or from recent measurements, and that no case demands. The replay
 //! of the recordings has all the others, but needs AWS's files.
 
+use futures::future::join_all;
 use lookback_client::Target as _;
 use serde_json::{Value, json};
 
@@ -21,6 +22,7 @@ impl Service {
         self.wait(3_600.0).await;
         self.recorded_words().await;
         self.recorded_indexes().await;
+        self.recorded_conflicts().await;
         self.recorded_window().await;
     }
 
@@ -115,6 +117,49 @@ impl Service {
             (shown, has("genre")(&described)),
             ([None; 2], false),
         );
+    }
+
+    /// These records only set bounds. `all::stand_in::as_recorded` goes to their ends.
+    async fn recorded_conflicts(&mut self) {
+        self.create("taken", 0).await;
+        let backup = self.back_up("taken").await;
+        let restore = with(backup.clone(), json!({ "TargetTableName": "taken" }));
+        self.mentions(
+            "12.10",
+            ("RestoreTableFromBackup", restore.clone()),
+            "Table already exists: taken",
+        )
+        .await;
+        self.call("DeleteTable", table("taken")).await;
+        self.until("DescribeTable", table("taken"), has("ResourceNotFound"))
+            .await;
+        self.mentions("12.10", ("RestoreTableFromBackup", restore), "CREATING")
+            .await;
+        self.mentions(
+            "12.9",
+            ("DeleteBackup", backup.clone()),
+            "Backup is being used to restore table",
+        )
+        .await;
+        self.until("DescribeTable", table("taken"), has("ACTIVE"))
+            .await;
+        self.mentions("12.9", ("DeleteBackup", backup), "DELETED")
+            .await;
+
+        let put_unless = |own: &str, other: &str| {
+            let check = json!({ "TableName": "taken", "Key": { "pk": { "S": other } }, "ConditionExpression": "attribute_not_exists(pk)" });
+            let put = json!({ "TableName": "taken", "Item": { "pk": { "S": own } } });
+            json!({ "TransactItems": [{ "ConditionCheck": check }, { "Put": put }] })
+        };
+        let requests = [put_unless("a", "b"), put_unless("b", "a")];
+        let responses = join_all(
+            requests
+                .iter()
+                .map(|it| self.send("TransactWriteItems", it)),
+        )
+        .await;
+        let done = responses.iter().filter(|it| it.get("__type").is_none());
+        self.shows("15.37", done.count(), 1);
     }
 
     async fn recorded_window(&mut self) {
