@@ -5,6 +5,7 @@ use lookback_in_process::reference;
 use lookback_reference::Settings;
 use serde_json::json;
 
+use crate::orders::OrdersFixture;
 use crate::program::lookback;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -12,6 +13,11 @@ async fn no_update_accepts_a_case_that_checks_nothing_or_that_the_guard_stops() 
     let started = reference::start(Settings::default(), Identities::default())
         .await
         .unwrap();
+    let orders = OrdersFixture::create_on(started.endpoint).await;
+    // A run does not move a clock that could expire the history of a foreign table.
+    let off = json!({ "PointInTimeRecoveryEnabled": false });
+    let request = json!({ "TableName": "orders", "PointInTimeRecoverySpecification": off });
+    orders.call_ok("UpdateContinuousBackups", request).await;
     let (url, folder) = (started.running.url(), tempfile::tempdir().unwrap());
     let paths = ["my.case.json", "known.json"].map(|name| folder.path().join(name));
     let [case, known] = paths.each_ref().map(|it| it.to_str().unwrap());

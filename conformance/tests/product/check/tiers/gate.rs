@@ -74,12 +74,14 @@ async fn only_a_step_down_counts_against_the_file_of_an_earlier_release() {
 
 #[tokio::test(start_paused = true)]
 async fn only_a_case_that_is_newer_than_the_file_and_loses_nothing_may_fail() {
-    let no_name: Defect = |_, body| remove_member(body, "/BackupDetails", "BackupName");
-    let (passed, failed) = (
-        run(&[], RESTORE_CASE).await,
-        run(&[no_name], RESTORE_CASE).await,
-    );
-    let other = run(&[], "restore/answer-says-creating").await;
+    const ID: &str = "restore/answer-says-creating";
+    let active_at_once: Defect = |operation, body| {
+        if operation == "RestoreTableFromBackup" {
+            body["TableDescription"]["TableStatus"] = json!("ACTIVE");
+        }
+    };
+    let (passed, failed) = (run(&[], ID).await, run(&[active_at_once], ID).await);
+    let other = run(&[], "wire/unknown-operation").await;
     let written_by = |release: &[_], runs: &[CaseResult]| {
         let mut known = Expectations::default();
         known.record(
@@ -97,7 +99,7 @@ async fn only_a_case_that_is_newer_than_the_file_and_loses_nothing_may_fail() {
         written_by(&cases, &passed)
     };
     let mut earlier_cases = CORPUS.cases.clone();
-    earlier_cases.retain(|case| case.id != RESTORE_CASE);
+    earlier_cases.retain(|case| case.id != ID && case.id != RESTORE_CASE);
     let lacks_case = written_by(&earlier_cases, &other);
     // An update of another case must not make a new one count.
     let mut partly_updated = lacks_case.clone();
@@ -124,7 +126,7 @@ async fn only_a_case_that_is_newer_than_the_file_and_loses_nothing_may_fail() {
             expected == 0,
             "{name}: {text}"
         );
-        assert!(text.contains(RESTORE_CASE), "{name}: {text}");
+        assert!(text.contains(ID), "{name}: {text}");
     }
     let lost = run(&[DROP_ALL_ITEMS], RESTORE_CASE).await;
     assert_eq!(status(&lost, &lacks_case), 1, "a new case with a loss");
