@@ -13,9 +13,11 @@ use serde_json::{Value, json};
 
 use crate::command::{assert_each, block_on, endpoint_of, input, status_of, words};
 
-/// These three have no name in `--lacks`, or need more than a refusal to be missing.
+/// These four have no name in `--lacks`, or need more than a refusal to be missing.
 const S3: &str = "S3";
 const ARNS: &str = "ARNs as table names";
+/// A time to live is accepted, and no item expires.
+const EXPIRY: &str = "expiry";
 const OTHER_CALLERS: &str = "two-regions,two-accounts";
 
 /// What a service needs for some promises, each with the ids of those.
@@ -39,7 +41,7 @@ const OF_PROMISES: [(&str, &[&str]); 5] = [
 ];
 
 /// What no promise needs.
-const OTHERS: [&str; 17] = [
+const OTHERS: [&str; 18] = [
     "incremental-exports",
     "imports",
     "ion",
@@ -56,6 +58,7 @@ const OTHERS: [&str; 17] = [
     "UpdateTable",
     "Query",
     ARNS,
+    EXPIRY,
     OTHER_CALLERS,
 ];
 
@@ -94,7 +97,7 @@ impl Removal {
         for feature in self
             .features
             .iter()
-            .filter(|it| self.is_declared && ![S3, ARNS].contains(&it.as_str()))
+            .filter(|it| self.is_declared && ![S3, ARNS, EXPIRY].contains(&it.as_str()))
         {
             line.extend(words(&format!("--lacks {feature}")));
         }
@@ -159,6 +162,11 @@ impl Wrapper for Lacking {
                 });
             }
             let mut request = request.clone();
+            if self.removal.has(EXPIRY) && request.operation == "UpdateTimeToLive" {
+                let mut body: Value = serde_json::from_slice(&request.body).unwrap();
+                body["TimeToLiveSpecification"]["AttributeName"] = json!("unused");
+                request.body = body.to_string().into_bytes();
+            }
             // Many emulators have one set of tables for all regions and accounts.
             if self.removal.has(OTHER_CALLERS) {
                 request.caller = Caller::Own;
@@ -182,6 +190,27 @@ lookback_client::target_from_wrapper!(Lacking);
 fn removal() {
     let removal: Removal = input();
     block_on(true, move || removal.check());
+}
+
+/// The case gets no verdict. The runner's own question, whether any item expires, must not count as a loss.
+#[test]
+#[ignore = "one run, which the next test starts"]
+fn case_about_expiry() {
+    let removal: Removal = input();
+    block_on(true, move || async move {
+        let model = Arc::new(Model::new(Default::default()));
+        let mut line = words("check --case ttl/the-latest-expiry-counts --endpoint");
+        line.push(endpoint_of(Lacking { model, removal }));
+        assert_eq!(status_of(&line).await, 3);
+    });
+}
+
+#[test]
+fn a_service_whose_items_never_expire_has_lost_nothing() {
+    assert_each(
+        "features::case_about_expiry",
+        vec![Removal::of(&[EXPIRY], false)],
+    );
 }
 
 fn all_features() -> Vec<&'static str> {

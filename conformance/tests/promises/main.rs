@@ -84,10 +84,9 @@ fn a_strict_run_demands_the_limits() {
     ] {
         let service = Limited::new(Algorithm::Bucket, limits);
         let runs = run(&service, &sample([RATES]), Clock::Real);
-        let mut report = report(&runs);
-        report.promises = rows(&runs);
-        demand_limits(&mut report);
-        assert_eq!(cell(&report.promises[RATES]), expected);
+        let mut rows = rows(&runs);
+        demand_limits(&mut rows, &report(&runs));
+        assert_eq!(cell(&rows[RATES]), expected);
     }
 }
 

@@ -151,7 +151,7 @@ async fn a_command_that_can_wait_in_real_time_does_so() {
     assert_eq!(user.0.now().await.unwrap().to_bits(), before_s.to_bits());
 }
 
-/// What another user does between the first call of an operation and its response.
+/// What another user does before the first call of an operation.
 struct Meanwhile {
     operation: &'static str,
     act: fn(&User) -> BoxFuture<'_, ()>,
@@ -172,13 +172,12 @@ async fn run_beside(
         has_acted: AtomicBool::new(false),
     });
     let hook = |state: Arc<Meanwhile>, incoming: Incoming| async move {
-        let response = incoming.forward(incoming.headers()).await.unwrap();
         if incoming.operation() == Some(state.operation)
             && !state.has_acted.swap(true, Ordering::SeqCst)
         {
             (state.act)(state.user.get().unwrap()).await;
         }
-        relay(response)
+        relay(incoming.forward(incoming.headers()).await.unwrap())
     };
     let (server, url) = proxy::start(config(ClockKind::Real), state.clone(), hook).await;
     let user = User::of(&server, "111122223333", "us-east-1").await;

@@ -94,8 +94,6 @@ pub(crate) struct GlobalIndex {
     pub removed_us: Option<i64>,
 }
 
-impl GlobalIndex {}
-
 /// The settings of a table.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Definition {

@@ -72,7 +72,8 @@ impl PointInTimeRecovery {
     /// Says where the items at the start of a new window are in the commit log, and where those at the enabling.
     pub fn set_start(&mut self, opened_at: Position, enabled_at: Position) {
         if let Some(window) = &mut self.window {
-            (window.opened_at, window.enabled_at) = (opened_at, enabled_at);
+            window.opened_at = opened_at;
+            window.enabled_at = enabled_at;
         }
     }
 

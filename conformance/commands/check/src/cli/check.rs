@@ -213,9 +213,6 @@ impl<'a> CheckCommand<'a> {
         let mut update_message = self.update_expectations(&runs, &Options::new());
         let mut report = self.report_of(&runs, None, 0.0);
         promises::add_throttles(&mut report.promises, &store.state().throttles);
-        if self.args.strict {
-            promises::demand_limits(&mut report);
-        }
         update_message = self
             .expectation_file
             .record_rows(&report)

@@ -11,7 +11,7 @@ pub(super) mod continuation;
 pub(super) mod each;
 mod early_expiry;
 mod early_skip;
-pub(super) mod expiry_control;
+mod expiry_control;
 pub(super) mod export;
 mod export_files;
 mod failed_import;

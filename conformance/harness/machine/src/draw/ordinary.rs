@@ -17,6 +17,7 @@
 mod aftermath;
 mod captures;
 mod events;
+mod jobs;
 mod lives;
 mod one_round;
 mod scenes;

@@ -197,8 +197,11 @@ impl GuardedTarget {
         let call = tokio::spawn(async move {
             let _in_flight = in_flight;
             let answer = inner.call(&request).await.map(Answer::new);
-            let was_not_served = |error: &Unreachable| {
-                matches!(error, Unreachable::Refused(_)) || !error.is_transient()
+            let was_not_served = |error: &Unreachable| match error {
+                Unreachable::Refused(_) => true,
+                // A foreign move of the clock is noticed after the response.
+                Unreachable::Clock(_) => false,
+                _ => !error.is_transient(),
             };
             if !answer.as_ref().is_err_and(was_not_served) {
                 let mut ledger = ledger.lock().unwrap_or_else(PoisonError::into_inner);

@@ -39,6 +39,7 @@ async fn clean_up(target: &GuardedTarget) -> Cleanup {
 async fn only_a_prefix_or_a_success_makes_a_table_the_runs() {
     for (name, reply, is_own) in [
         ("lb-1-t", lost(), true),
+        ("lb-1-t", Err(Unreachable::Clock("moved".to_owned())), true),
         ("lb-1-t", error(500, "InternalServerError", ""), true),
         ("lb-1-t", error(400, "ValidationException", ""), false),
         ("lb-12-t", lost(), false),

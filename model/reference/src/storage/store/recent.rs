@@ -58,7 +58,8 @@ impl Store {
             }
             *next
         });
-        (self.indexes, self.recent) = (indexes, recent);
+        self.indexes = indexes;
+        self.recent = recent;
         between
     }
 

@@ -131,9 +131,6 @@ impl CheckCommand<'_> {
             }
         }
         promises::add_throttles(&mut report.promises, &results.options.throttles());
-        if self.args.strict {
-            promises::demand_limits(report);
-        }
         Ok(())
     }
 

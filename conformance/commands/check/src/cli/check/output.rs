@@ -104,7 +104,7 @@ impl<'a> RequestedReports<'a> {
             };
         }
         if self.selection.is_of_promises {
-            report.promises = promises::whole_rows(corpus, &report, &[]);
+            report.promises = promises::whole_rows(corpus, &report, &[], self.args.strict);
         }
         if let Some(path) = self.args.path_of_rules(self.selection) {
             report.rules = rules::rows(corpus, &report, path);

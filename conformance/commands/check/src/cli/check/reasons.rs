@@ -43,7 +43,7 @@ impl CheckCommand<'_> {
             {
                 bar.progress_bar.inc_length(1);
                 all.push(self.shrink_breach(&deciding, service, &bar).await);
-                report.promises = promises::whole_rows(self.corpus, report, &all);
+                report.promises = promises::whole_rows(self.corpus, report, &all, self.args.strict);
                 bar.advance(1, String::new());
             }
         };

@@ -27,7 +27,6 @@ use crate::program::Program;
 use crate::recording::JournalWriter;
 use crate::run::observe::env::Env;
 use crate::run::observe::transient::{DurationCheck, TransientStatus};
-use crate::run::steps::expiry_control;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::verdict::{SeenLoss, UNREPEATED};
 
@@ -166,8 +165,7 @@ pub async fn run(
 
 /// Appends the losses that an attempt has seen to the record of its service.
 fn record_losses(env: Env<'_>, run: &CaseResult) -> Vec<SeenLoss> {
-    // The item that this control finds only shows that the service lacks a time to live.
-    if env.program.id == expiry_control::ID {
+    if env.policy().only_asks {
         return Vec::new();
     }
     let losses = run.failure.iter().flat_map(|it| losses_in(env.program, it));

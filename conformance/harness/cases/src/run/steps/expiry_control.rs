@@ -10,10 +10,7 @@ use crate::finding::{Blamed, Finding, Wanted};
 use crate::recording::JournalWriter;
 use crate::run::observe::session::Session;
 use crate::run::schedule::attempt::run_alone;
-use crate::run::{Answer, Options, Verdict};
-
-/// The id of the control.
-pub const ID: &str = "own/expiry-control";
+use crate::run::{Answer, Options, Policy, Verdict};
 
 const WANTED: &str =
     "no item: its time to live has passed, and expired items of other tables are deleted";
@@ -60,13 +57,17 @@ pub async fn judge_unmet_precondition(
 }
 
 async fn expires_elsewhere(session: &Session<'_>) -> bool {
-    let Ok(control) = load::parse(ID, "", CONTROL) else {
+    let Ok(control) = load::parse("own/expiry-control", "", CONTROL) else {
         return false;
     };
     let options = Options {
         prefix: format!("{}-control", session.resources.prefix),
         keeper: None,
         stops_at: None,
+        policy: Policy {
+            only_asks: true,
+            ..session.env.policy()
+        },
         ..session.env.options.clone()
     };
     let journal = JournalWriter::default();

@@ -10,7 +10,7 @@ use crate::definition::{CAPACITY_UNITS, Definition, GLOBAL_INDEXES};
 use crate::draw::settings::STREAM_VIEWS;
 use crate::draw::{Draw, Generator, everyday};
 use crate::operation::Operation::{
-    self, Await, Configure, CreateBackup, DeleteBackup, LookForBackup, Namesake, StrayExport, Wait,
+    self, Await, Configure, DeleteBackup, LookForBackup, Namesake, StrayExport, Wait,
 };
 use crate::operation::{ExportScope, Lookup, Name, Number, Overrides, RestoreSource, Setting};
 use crate::random::Random;
@@ -415,56 +415,6 @@ impl Draw {
             let around = backups.iter().skip(position.saturating_sub(1)).take(3);
             self.restore_backups(around.copied().filter(|&other| other != number));
         }
-    }
-
-    /// Backs up, restores and exports two tables in the same second.
-    fn run_jobs_of_two_tables(&mut self, table: Name) {
-        let Some(neighbour) = self.neighbour_of(table) else {
-            return;
-        };
-        self.turn_recovery_on(neighbour);
-        self.write_any_kind(neighbour);
-        self.run_jobs_side_by_side([table, neighbour]);
-    }
-
-    fn run_jobs_twice(&mut self, table: Name) {
-        self.run_jobs_side_by_side([table, table]);
-    }
-
-    fn run_jobs_side_by_side(&mut self, tables: [Name; 2]) {
-        self.apply(Wait(BAND_S));
-        let instant = self.state().next_instant();
-        self.apply(Operation::SaveInstant);
-        let captures = tables.map(|table| {
-            let number = self.state().backups.len();
-            let backup = self.take_backup_at_once(table).then_some(number);
-            Capture {
-                table,
-                instant,
-                backup,
-            }
-        });
-        self.apply(Wait(BAND_S));
-        for capture in captures {
-            self.start_recoveries(capture);
-        }
-        self.apply(Await);
-    }
-
-    /// Writes while a backup, restores and an export are under way. Those writes belong in the next capture, and in no earlier one.
-    fn write_during_jobs(&mut self, table: Name) {
-        if let Some(capture) = self.capture(table) {
-            self.start_recoveries(capture);
-            self.write_any_kind(table);
-            self.write_any_kind(table);
-        }
-        let mut jobs = Vec::from_iter(self.export_of(table, ExportScope::Present));
-        jobs.extend(self.has(Feature::Backups).then_some(CreateBackup(table)));
-        for job in jobs {
-            let job = self.amid_writes(table, job);
-            self.apply(job);
-        }
-        self.apply(Await);
     }
 
     /// Describes and lists the latest backup of each type. A service may tidy up on such an occasion.

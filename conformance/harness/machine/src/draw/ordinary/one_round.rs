@@ -1,10 +1,9 @@
 //! The history for a service that is as slow as DynamoDB. A restore takes it up to 13 minutes, so all jobs start together, at the end.
 
-use super::captures::Capture;
 use super::events::Event;
 use crate::draw::Draw;
-use crate::operation::Operation::{self, Await, DeleteTable, SaveInstant, Wait};
-use crate::operation::{ExportScope, Name, RestoreSource};
+use crate::operation::Operation::{self, Await, DeleteTable, Wait};
+use crate::operation::{ExportScope, RestoreSource};
 use crate::time::{BAND_S, LAG_WAIT_S};
 use crate::{Feature, Known};
 
@@ -64,22 +63,5 @@ impl Draw {
             }
         }
         self.apply(Await);
-    }
-
-    fn capture_together(&mut self, tables: [Name; 2]) -> Vec<Capture> {
-        self.apply(Wait(BAND_S));
-        let instant = self.state().next_instant();
-        self.apply(SaveInstant);
-        let captures = tables.map(|table| {
-            let number = self.state().backups.len();
-            let backup = self.take_backup_at_once(table).then_some(number);
-            Capture {
-                table,
-                instant,
-                backup,
-            }
-        });
-        self.apply(Wait(BAND_S));
-        captures.into()
     }
 }
