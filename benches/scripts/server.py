@@ -85,7 +85,8 @@ def serve(program: str, items: int, *options: str) -> Iterator[tuple[str, Path]]
         (folder / "drills").mkdir()
         with (folder / "drills/items.json").open("w") as file:
             file.writelines(ITEM % (number, number % 9973, number * 0x9E3779B97F4A7C15) for number in range(items))
-        command = [program, "serve", "--port", "0", "--until-eof", "--throttle", "off", "--s3", f"file:{folder}", *options]
+        command = [program, "serve", "--port", "0", "--until-eof", "--throttle", "off"]
+        command += ["--s3", f"file:{folder}", *options]
         with Popen(command, stdin=PIPE, stdout=PIPE, text=True, env=ENVIRONMENT) as server:
             try:
                 yield re.findall(r"http://([\d.:]+)", next(iter(server.stdout or [])))[0], folder

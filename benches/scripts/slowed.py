@@ -66,7 +66,8 @@ def relay(listener: socket.socket, server_port: int, operation: str, percent: fl
 def main() -> None:
     """Start the server, which ends with this process."""
     program, operation, percent, port = sys.argv[1:]
-    command = [program, "serve", "--port", "0", "--until-eof", "--throttle", "off", "--backup-ms", "0", "--restore-ms", "0"]
+    command = [program, "serve", "--port", "0", "--until-eof", "--throttle", "off"]
+    command += ["--backup-ms", "0", "--restore-ms", "0"]
     with Popen(command, stdin=PIPE, stdout=PIPE, text=True, env=ENVIRONMENT) as server:
         server_port = re.findall(r"http://[\d.]+:(\d+)", next(iter(server.stdout or [])))[0]
         relay(socket.create_server((LOOPBACK, int(port))), int(server_port), operation, float(percent))

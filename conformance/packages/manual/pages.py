@@ -47,7 +47,8 @@ class Part:
     @property
     def builds(self) -> bool:
         """Whether it compiles or installs, for which it needs a checkout and a registry."""
-        return self.text.startswith(("cargo ", "pip install ", "python3 -m venv ", USE_BUILD, INSTALL_BUILD))
+        is_cargo = re.match(r"(\w+=\S+ )*cargo ", self.text) is not None
+        return is_cargo or self.text.startswith(("pip install ", "python3 -m venv ", USE_BUILD, INSTALL_BUILD))
 
     def __str__(self) -> str:
         """Return the place and the first line."""

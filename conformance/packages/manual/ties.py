@@ -10,12 +10,14 @@ PACKAGES = "conformance/packages/test"
 WHEEL = "./conformance/packages/python"
 RUST_TEST = "conformance/rehearsal/tests/rehearsal/disaster.rs"
 OWN_STORE = "sim/examples/own_store/store.rs"
+REPLAY = "--test recordings -- --ignored --nocapture"
 # For a command: a file, and the text by which that file does the same.
 SAME = {
     "cargo run --locked -- check --profile promises": (".ci/run", "cargo run --locked -- check --profile promises &&"),
     USE_BUILD: (".github/workflows/ci.yml", USE_BUILD),
     "cargo test --locked": (".ci/run", "cargo test --locked --profile ci --features slow"),
     "cargo run --release --example own_store": ("sim/Cargo.toml", '[[example]]\nname = "own_store"\ntest = true'),
+    f"LOOKBACK_RECORDINGS=/path/to/wire/dynamodb cargo test {REPLAY}": (".ci/run", f"tests {REPLAY}"),
     "python3 -m venv .venv && . .venv/bin/activate": (PACKAGES, "-m venv"),
 }
 

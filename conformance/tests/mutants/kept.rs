@@ -69,7 +69,10 @@ const CELLS: [(&str, &str); 8] = [
         "system-backup-stays-listed",
         "after 36 days, it is still listed",
     ),
-    ("restore-is-six-seconds-early", "earlier writes are missing"),
+    (
+        "restore-is-six-seconds-early",
+        "it is more than a second off",
+    ),
     (
         "a-time-before-the-window-is-accepted",
         "it accepts a time of 100 days ago",

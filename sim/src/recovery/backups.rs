@@ -265,7 +265,14 @@ impl Client {
         at_us: Option<i64>,
     ) -> Option<Reply> {
         let allowed_errors = match at_us {
-            _ if !table.has_recovery => &[ErrorCode::PointInTimeRecoveryUnavailableException][..],
+            None if !table.has_recovery => {
+                &[ErrorCode::PointInTimeRecoveryUnavailableException][..]
+            }
+            // An export reports a time from before its table first.
+            Some(_) if !table.has_recovery => &[
+                ErrorCode::PointInTimeRecoveryUnavailableException,
+                ErrorCode::InvalidExportTimeException,
+            ],
             Some(_) => &[
                 ErrorCode::InvalidRestoreTimeException,
                 ErrorCode::InvalidExportTimeException,

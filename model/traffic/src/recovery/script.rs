@@ -303,18 +303,19 @@ impl Writer<'_> {
                 "SYSTEM-BACKUP-006",
                 json!("BackupNotFoundException"),
             ),
-            Reason::RecoveryDisabled => (
-                "table without recovery",
-                if call
+            Reason::RecoveryDisabled => {
+                let disabled = "PointInTimeRecoveryUnavailableException";
+                let is_export = call
                     .get("call")
-                    .is_some_and(|it| it == "ExportTableToPointInTime")
-                {
-                    "EXPORT-FULL-002"
-                } else {
-                    "PITR-RESTORE-005"
-                },
-                json!("PointInTimeRecoveryUnavailableException"),
-            ),
+                    .is_some_and(|it| it == "ExportTableToPointInTime");
+                let (clause, error) = match (is_export, saved_time_id) {
+                    // An export reports a time from before its table first.
+                    (true, Some(_)) => ("EXPORT-FULL-002", json!([disabled, time_error])),
+                    (true, None) => ("EXPORT-FULL-002", json!(disabled)),
+                    (false, _) => ("PITR-RESTORE-005", json!(disabled)),
+                };
+                ("table without recovery", clause, error)
+            }
             Reason::OutsideWindow => (
                 "time outside the window",
                 "PITR-CFG-015",

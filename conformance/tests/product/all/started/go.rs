@@ -34,11 +34,15 @@ fn build() -> (TempDir, PathBuf, String) {
 #[ignore = "needs Go"]
 fn a_jump_does_not_end_the_time_out_of_running_work() {
     let (_folder, _, command) = build();
-    // The first needs only the real time that all new work gets, and the second a run without jumps.
-    for options in ["-limit 5m", "-limit 30s -work 3s"] {
-        let command = format!("{command} {options}");
-        assert_pass_on(&command, &["pitr-restore/never-a-later-put"]);
-    }
+    // This one needs only the real time that all new work gets.
+    assert_pass_on(
+        &format!("{command} -limit 5m"),
+        &["pitr-restore/never-a-later-put"],
+    );
+    // Here a jump costs the restored table, and a run without jumps passes. The service is not accused, and the loss stays in doubt.
+    let slow = format!("{command} -limit 30s -work 3s");
+    let ran = run("check", &slow, "--case pitr-restore/never-a-later-put");
+    assert_outcome(&ran, 3, "not when the clock did not jump over its work");
     for (options, case) in [
         ("-limit 30s -work 2s -drop-base", SLIDING_EDGE),
         ("-limit 1s -work 2s", "pitr-restore/never-a-later-put"),

@@ -61,6 +61,8 @@ pub struct ProgramRunner {
     tolerance_us: i64,
     /// Whether a SYSTEM backup lasts for its table's recovery period, instead of 35 days.
     system_backup_follows_period: bool,
+    /// How long after DeleteTable a SYSTEM backup is dated (record 21.17).
+    system_backup_date_us: i64,
     pending_restores: Vec<PendingRestore>,
     /// The number of restore target names generated so far.
     target_count: usize,
@@ -79,6 +81,10 @@ impl ProgramRunner {
         };
         let mut run = Self {
             system_backup_follows_period: !settings.choices.keeps_system_backups_35_days,
+            system_backup_date_us: match settings.choices.mode {
+                Mode::Typical => 2_500_000,
+                Mode::Exact | Mode::Adversarial => 0,
+            },
             aws: TestService::new(settings, start_us),
             tally: Tally::default(),
             ttl_lag,

@@ -120,7 +120,7 @@ impl ProgramRunner {
         for (name, number) in &self.deleted_tables {
             let history = &self.histories[*number];
             let deleted_us = history.deleted_us.unwrap();
-            let created_us = deleted_us - deleted_us.rem_euclid(1_000);
+            let created_us = deleted_us - deleted_us.rem_euclid(1_000) + self.system_backup_date_us;
             let lifetime_us = match history.window {
                 Some(window) if self.system_backup_follows_period => window.period_us,
                 _ => 35 * DAY_US,
