@@ -84,12 +84,12 @@ fn complaint_of_child(test: &str, input: &impl Serialize, folder: &Path) -> Opti
     (!has_passed).then(|| format!("FAILED {input}\n{}\n{}", ran.out, ran.err))
 }
 
-/// Runs that test once for each input, two at a time, and asserts that it always passes.
-pub fn assert_each<T: Serialize + Send>(test: &str, inputs: Vec<T>) {
+/// Runs that test once for each input, in `jobs` processes at a time, and asserts that it always passes.
+pub fn assert_each<T: Serialize + Send>(test: &str, inputs: Vec<T>, jobs: usize) {
     let (inputs, complaints) = (Mutex::new(inputs.into_iter()), Mutex::new(Vec::new()));
     let next = || inputs.lock().unwrap().next();
     std::thread::scope(|scope| {
-        for _ in 0..2 {
+        for _ in 0..jobs {
             scope.spawn(|| {
                 while let Some(input) = next() {
                     let folder = tempfile::tempdir().unwrap();

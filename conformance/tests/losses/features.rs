@@ -210,6 +210,7 @@ fn a_service_whose_items_never_expire_has_lost_nothing() {
     assert_each(
         "features::case_about_expiry",
         vec![Removal::of(&[EXPIRY], false)],
+        1,
     );
 }
 
@@ -227,7 +228,7 @@ fn a_service_without_s3_or_without_any_optional_feature_keeps_the_rest() {
         Removal::of(&[S3, "exports"], false),
         Removal::of(&OTHERS, false),
     ];
-    assert_each("features::removal", removals);
+    assert_each("features::removal", removals, 2);
 }
 
 #[test]
@@ -237,7 +238,7 @@ fn each_missing_feature_hides_no_other_promise() {
     for feature in all_features() {
         removals.extend([false, true].map(|is_declared| Removal::of(&[feature], is_declared)));
     }
-    assert_each("features::removal", removals);
+    assert_each("features::removal", removals, 2);
 }
 
 #[test]
@@ -250,5 +251,5 @@ fn each_pair_of_missing_features_hides_no_other_promise() {
             removals.push(Removal::of(&[first, second], is_declared));
         }
     }
-    assert_each("features::removal", removals);
+    assert_each("features::removal", removals, 2);
 }

@@ -134,7 +134,7 @@ impl Cell {
     async fn check(self) {
         let defect = Defect {
             lost: self.lost,
-            needs_override: self.question == Question::GeneratedPromises,
+            is_in_generated_program: self.question == Question::GeneratedPromises,
         };
         let mode = match self.mode {
             Mode::Plain => Vec::new(),
@@ -181,6 +181,10 @@ impl Cell {
         let report = read_json("report.json");
         let losses = report["losses"].as_array().unwrap();
         assert!(losses.iter().any(|it| it["excuse"].is_null()), "{losses:?}");
+        if self.question == Question::GeneratedPromises {
+            let is_generated = |it: &Value| it["case"].as_str().unwrap().starts_with("generated/");
+            assert!(losses.iter().all(is_generated), "{losses:?}");
+        }
         if matches!(
             self.question,
             Question::Promises | Question::GeneratedPromises
@@ -207,11 +211,9 @@ fn cell() {
     block_on(cell.clock == Clock::Real, move || cell.check());
 }
 
-fn assert_cells(is_chosen: impl Fn(&Cell) -> bool) {
-    assert_each(
-        "matrix::cell",
-        Cell::all().into_iter().filter(is_chosen).collect(),
-    );
+fn assert_cells(jobs: usize, is_chosen: impl Fn(&Cell) -> bool) {
+    let cells = Cell::all().into_iter().filter(is_chosen).collect();
+    assert_each("matrix::cell", cells, jobs);
 }
 
 impl Cell {
@@ -228,13 +230,13 @@ impl Cell {
 
 #[test]
 fn no_loss_passes_a_case_on_the_preloaded_clock() {
-    assert_cells(|cell| cell.is_of_quick_tier());
+    assert_cells(2, |cell| cell.is_of_quick_tier());
 }
 
 #[cfg(feature = "slow")]
 #[test]
 fn no_loss_passes_in_a_sample_of_the_cells() {
-    assert_cells(|cell| {
+    assert_cells(2, |cell| {
         let is_sampled = match cell.question {
             Question::Case => true,
             Question::Path => (cell.clock, cell.mode) == (Clock::Own, Mode::Plain),
@@ -249,7 +251,8 @@ fn no_loss_passes_in_a_sample_of_the_cells() {
 }
 
 #[test]
-#[ignore = "takes an hour; .ci/run full runs it"]
+#[ignore = "takes half an hour; .ci/run full runs it"]
 fn no_loss_passes_in_any_cell() {
-    assert_cells(|_| true);
+    // On a clock that Lookback moves, a cell spends minutes waiting for the service's real timers.
+    assert_cells(32, |_| true);
 }

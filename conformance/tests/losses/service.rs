@@ -1,6 +1,6 @@
 //! The reference model, which loses one item, one backup or one table, once in all its processes together.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -29,6 +29,8 @@ const WRITES: [&str; 5] = [
     "WriteItem",
     "Execute",
 ];
+/// No case of the catalogue gives a backup this name.
+const FIRST_GENERATED_BACKUP: &str = "nightly-0";
 const SETTINGS: &str = "LOOKBACK_TEST_SERVICE";
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -42,8 +44,8 @@ pub enum Lost {
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Defect {
     pub lost: Lost,
-    /// Whether that restore has to override the encryption, as only generated programs do.
-    pub needs_override: bool,
+    /// Whether a generated program has to have taken the backup.
+    pub is_in_generated_program: bool,
 }
 
 /// What one process has restored, and what it has lost.
@@ -53,6 +55,10 @@ struct Damage {
     writes: Vec<(i64, String)>,
     /// The time and the table of each backup, by its ARN.
     backups: BTreeMap<String, (i64, String)>,
+    /// The ARNs of those that generated programs have taken.
+    generated_backups: BTreeSet<String>,
+    /// The ARNs of those that were described as AVAILABLE. Any other is not lost if it cannot be found yet.
+    available_backups: BTreeSet<String>,
     /// The restored tables that nobody has scanned yet, each with its restore's request and response.
     unread_tables: BTreeMap<String, (Value, Value)>,
     /// The ARN of the backup, or the name of the table that is gone or has lost the item.
@@ -99,10 +105,21 @@ impl Damage {
         if let Some(arn) = output["BackupDetails"]["BackupArn"].as_str() {
             let table = arn.split('/').nth(1).unwrap().to_owned();
             self.backups.insert(arn.to_owned(), (now_us, table));
+            if input["BackupName"] == FIRST_GENERATED_BACKUP {
+                self.generated_backups.insert(arn.to_owned());
+            }
+        }
+        let details = &output["BackupDescription"]["BackupDetails"];
+        if details["BackupStatus"] == "AVAILABLE" {
+            self.available_backups
+                .insert(details["BackupArn"].as_str().unwrap().to_owned());
         }
         let is_restore = operation == "RestoreTableFromBackup"
             && answer.status == 200
-            && (!defect.needs_override || input["SSESpecificationOverride"].is_object());
+            && (!defect.is_in_generated_program
+                || self
+                    .generated_backups
+                    .contains(input["BackupArn"].as_str().unwrap()));
         if is_restore {
             let table = input["TargetTableName"].as_str().unwrap().to_owned();
             self.unread_tables
@@ -119,7 +136,7 @@ impl Damage {
             item = items.iter().find(can_be_lost).cloned();
         }
         let is_due = match defect.lost {
-            Lost::Backup => is_restore,
+            Lost::Backup => is_restore && self.available_backups.contains(name),
             Lost::Item | Lost::Table => item.is_some(),
         };
         if is_due && File::create_new(STRUCK).is_ok() {

@@ -151,6 +151,13 @@ fn what_is_lost(finding: &Finding, all: &[&Finding], clause: &str) -> Option<Mis
 }
 
 fn what_is_missing(finding: &Finding, all: &[&Finding]) -> Option<Missing> {
+    let operation = finding.operation();
+    let error = finding.got.reply().and_then(|it| it.error.as_deref());
+    let has_error = |code: ErrorCode| error == Some(code.name());
+    let uses_backup = USES_OF_BACKUP.iter().any(|it| it.name() == operation);
+    if has_error(ErrorCode::BackupNotFoundException) && uses_backup {
+        return finding.is_wrong_rejection().then_some(Missing::Backup);
+    }
     // Which indexes a copy has is for the case's own evidence to say.
     let names_index = finding
         .request
@@ -159,17 +166,10 @@ fn what_is_missing(finding: &Finding, all: &[&Finding]) -> Option<Missing> {
     if names_index || finding.step.kind == (StepKind::Items { reads_index: true }) {
         return None;
     }
-    let operation = finding.operation();
-    let error = finding.got.reply().and_then(|it| it.error.as_deref());
-    let has_error = |code: ErrorCode| error == Some(code.name());
     if has_error(ErrorCode::ResourceNotFoundException) && expects_table(finding) {
         // A service that takes no ARN for the name of a table finds no such table either.
         let names_arn = finding.request.iter().any(|it| it.contains("\"arn:"));
         return (!names_arn).then_some(Missing::Table);
-    }
-    let uses_backup = USES_OF_BACKUP.iter().any(|it| it.name() == operation);
-    if has_error(ErrorCode::BackupNotFoundException) && uses_backup {
-        return finding.is_wrong_rejection().then_some(Missing::Backup);
     }
     if operation == Operation::ListBackups.name() {
         return is_list_too_short(finding, all).then_some(Missing::Entry);
