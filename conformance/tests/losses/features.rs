@@ -227,6 +227,7 @@ fn a_service_without_s3_or_without_any_optional_feature_keeps_the_rest() {
     let removals = vec![
         Removal::of(&[S3, "exports"], false),
         Removal::of(&OTHERS, false),
+        Removal::of(&["BatchWriteItem", EXPIRY], true),
     ];
     assert_each("features::removal", removals, 2);
 }

@@ -29,8 +29,8 @@ const WRITES: [&str; 5] = [
     "WriteItem",
     "Execute",
 ];
-/// No case of the catalogue gives a backup this name.
-const FIRST_GENERATED_BACKUP: &str = "nightly-0";
+/// How the name of the first backup of a generated program ends. The one case of the promises with such a name has no items.
+const FIRST_GENERATED_BACKUP: &str = "-nightly-0";
 const SETTINGS: &str = "LOOKBACK_TEST_SERVICE";
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -104,10 +104,13 @@ impl Damage {
         }
         if let Some(arn) = output["BackupDetails"]["BackupArn"].as_str() {
             let table = arn.split('/').nth(1).unwrap().to_owned();
-            self.backups.insert(arn.to_owned(), (now_us, table));
-            if input["BackupName"] == FIRST_GENERATED_BACKUP {
+            let backup = input["BackupName"].as_str().unwrap();
+            if backup.ends_with(FIRST_GENERATED_BACKUP)
+                && self.writes.iter().any(|(_, body)| body.contains(&table))
+            {
                 self.generated_backups.insert(arn.to_owned());
             }
+            self.backups.insert(arn.to_owned(), (now_us, table));
         }
         let details = &output["BackupDescription"]["BackupDetails"];
         if details["BackupStatus"] == "AVAILABLE" {

@@ -81,7 +81,9 @@ pub(crate) fn losses_at<'f>(
             Some(Missing::Table) => ("a table is gone".to_owned(), None),
             Some(Missing::Backup) => of_backup("it is gone"),
             Some(Missing::Entry) => of_backup("it is not listed"),
-            None if !has_wrong_items(finding, &findings) => return None,
+            None if !has_wrong_items(finding, &findings) || is_overdue(finding, clause) => {
+                return None;
+            }
             Some(Missing::Item) | None => (cause_of_items(finding), finding.recovery_path()),
         };
         let loss = Loss {
@@ -112,6 +114,17 @@ fn has_wrong_items(finding: &Finding, all: &[&Finding]) -> bool {
         _ => was_requested(finding, all),
     };
     finding.shows_wrong_items() && !is_explained && !finding.harm().is_some_and(Harm::is_outage)
+}
+
+/// Whether a finding only shows that an expired item is still in its table, as on any service without a working time to live.
+fn is_overdue(finding: &Finding, clause: &str) -> bool {
+    let is_still_there = match &finding.kind {
+        Kind::Generated { mismatch, .. } => *mismatch == Mismatch::Extra,
+        Kind::Listed { counts, .. } => counts.is_some_and(|it| it.missing + it.changed == 0),
+        _ => finding.operation() == Operation::GetItem.name(),
+    };
+    let is_about_expiry = finding.clause.as_deref().unwrap_or(clause) == "TTL-006";
+    is_still_there && is_about_expiry && finding.recovery_path().is_none()
 }
 
 /// Whether the service may only have done what it was asked to, as when it deletes a SYSTEM backup instead of refusing.

@@ -16,6 +16,4 @@ pub struct Policy {
     pub compares_fields: bool,
     /// The trail of a program that comes to its end has its variables.
     pub keeps_variables: bool,
-    /// The program only asks whether the service has a feature. Items that say no are not recorded as a loss.
-    pub only_asks: bool,
 }

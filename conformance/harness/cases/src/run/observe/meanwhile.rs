@@ -56,12 +56,19 @@ impl Meanwhile {
         // A restart before the call would break the connection of a write.
         let is_restarted = env.instance.is_some_and(|it| it.is_persistent());
         let is_lacking = |it| env.options.shared.lacks.reason_not_to_send(it).is_some();
+        // The writes would go with whatever is sent in place of a first request that the service lacks.
+        let first = steps
+            .first()
+            .and_then(Action::request)
+            .filter(|_| !writes.is_empty());
+        let first = first.map(|(operation, input)| Request::of(operation, input));
+        let lacks_one = writes.iter().chain(&first).any(is_lacking);
         // A paced run keeps to the rate.
         let exceeds_rate = |write: &Request| {
             per_second(&write.operation).is_some_and(|rate| writes.len() >= rate as usize)
         };
         let is_too_fast = env.shared().is_paced(&env.program.id) && writes.iter().any(exceeds_rate);
-        if is_restarted || is_too_fast || env.journal.is_replay() || writes.iter().any(is_lacking) {
+        if is_restarted || is_too_fast || env.journal.is_replay() || lacks_one {
             writes.clear();
         }
         self.planned = writes;

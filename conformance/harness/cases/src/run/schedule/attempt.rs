@@ -165,9 +165,6 @@ pub async fn run(
 
 /// Appends the losses that an attempt has seen to the record of its service.
 fn record_losses(env: Env<'_>, run: &CaseResult) -> Vec<SeenLoss> {
-    if env.policy().only_asks {
-        return Vec::new();
-    }
     let losses = run.failure.iter().flat_map(|it| losses_in(env.program, it));
     let seen = losses.map(|(loss, finding)| SeenLoss {
         entry: env.shared().losses.append(loss),

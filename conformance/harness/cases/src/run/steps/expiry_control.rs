@@ -10,7 +10,7 @@ use crate::finding::{Blamed, Finding, Wanted};
 use crate::recording::JournalWriter;
 use crate::run::observe::session::Session;
 use crate::run::schedule::attempt::run_alone;
-use crate::run::{Answer, Options, Policy, Verdict};
+use crate::run::{Answer, Options, Verdict};
 
 const WANTED: &str =
     "no item: its time to live has passed, and expired items of other tables are deleted";
@@ -64,10 +64,6 @@ async fn expires_elsewhere(session: &Session<'_>) -> bool {
         prefix: format!("{}-control", session.resources.prefix),
         keeper: None,
         stops_at: None,
-        policy: Policy {
-            only_asks: true,
-            ..session.env.policy()
-        },
         ..session.env.options.clone()
     };
     let journal = JournalWriter::default();
