@@ -169,7 +169,8 @@ fn errors_say_what_to_do() {
 fn a_gate_starts_two_builds_and_judges_each_operation() {
     let folder = tempfile::tempdir().unwrap();
     let json = folder.path().join("gate.json").display().to_string();
-    let serve = format!("'{LOOKBACK}' serve --port {{port}} --backup-ms 0 --restore-ms 0");
+    let serve =
+        format!("'{LOOKBACK}' serve --port {{port}} --backup-ms 0 --restore-ms 0 --throttle off");
     let options = "--max-slowdown 1e9% --only Backup --only GetItem --json".split(' ');
     let services = ["--baseline-cmd", &serve, "--start-cmd", &serve];
     let out = bench(&Vec::from_iter(

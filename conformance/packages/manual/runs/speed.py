@@ -10,8 +10,8 @@ SHORT = "--only GetItem --connections 1 --minutes 0.01"
 
 def builds(shell: Shell, *, main_restore_ms: int, change_restore_ms: int) -> None:
     """Provide two builds. A large difference between their restores gives the same verdict on a busy machine."""
-    shell.emulator("main/emulator", f"--restore-ms {main_restore_ms}")
-    shell.emulator("emulator", f"--restore-ms {change_restore_ms}")
+    shell.emulator("main/emulator", f"--throttle off --restore-ms {main_restore_ms}")
+    shell.emulator("emulator", f"--throttle off --restore-ms {change_restore_ms}")
 
 
 @example("bench", "--baseline-cmd", "WORSE")

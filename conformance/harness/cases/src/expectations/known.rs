@@ -89,6 +89,26 @@ impl KnownFinding {
     }
 }
 
+type Likeness<'a> = (Option<Tier>, &'a str, String);
+
+struct ByLikeness<'a>(BTreeMap<Likeness<'a>, Vec<(&'a KnownFinding, u64)>>);
+
+impl<'a> ByLikeness<'a> {
+    /// The sum of the counts of the entries that are like this one and that `counts` chooses; `None` if there is no such entry.
+    fn count(
+        &self,
+        entry: &'a KnownFinding,
+        counts: impl Fn(&KnownFinding) -> bool,
+    ) -> Option<u64> {
+        let counted = self
+            .0
+            .get(&entry.likeness())?
+            .iter()
+            .filter(|(it, _)| counts(it));
+        counted.map(|(_, count)| *count).reduce(u64::saturating_add)
+    }
+}
+
 impl KnownDifferences {
     /// The differences of a failure, with large counts rounded up.
     pub fn of(failure: &Findings) -> Self {
@@ -142,9 +162,16 @@ impl KnownDifferences {
         counted.map(|(_, count)| *count).reduce(u64::saturating_add)
     }
 
-    /// The count of an entry, whoever is blamed.
-    fn count(&self, entry: &KnownFinding) -> Option<u64> {
-        self.sum(|it| it.is_like(entry))
+    /// Its entries by their likeness. A case may have hundreds, each of which is looked up in those of another run.
+    fn by_likeness(&self) -> ByLikeness<'_> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for (entry, count) in self.0.values() {
+            groups
+                .entry(entry.likeness())
+                .or_default()
+                .push((entry, *count));
+        }
+        ByLikeness(groups)
     }
 
     /// How many differences the place of a found entry is known to have with its blame, and whether that is rounded up.
@@ -158,7 +185,9 @@ impl KnownDifferences {
     /// Whether a finding has an entry.
     pub(super) fn has(&self, finding: &Finding) -> bool {
         let entries = KnownFinding::all_of(finding);
-        entries.iter().all(|it| self.count(it).is_some())
+        entries
+            .iter()
+            .all(|entry| self.entries().any(|it| it.is_like(entry)))
     }
 
     /// Whether any difference is known at the step of a finding.
@@ -172,18 +201,21 @@ impl KnownDifferences {
         &'a self,
         found: &'a Self,
     ) -> impl Iterator<Item = &'a KnownFinding> {
-        let entries = self.0.values();
+        let (entries, found) = (self.0.values(), found.by_likeness());
         entries
-            .filter(|(it, count)| found.count(it).is_none() && !it.is_rounded(*count))
+            .filter(move |(it, count)| {
+                found.count(it, |_| true).is_none() && !it.is_rounded(*count)
+            })
             .map(|(it, _)| it)
             .filter(|it| it.tier == Some(Tier::Data))
     }
 
     /// The entries of `self` that `known` lacks, has with a smaller count, or blames on another than their path.
     pub fn not_covered_by<'a>(&'a self, known: &'a Self) -> impl Iterator<Item = &'a KnownFinding> {
-        let new = self.0.values().filter(|(entry, count)| {
-            known.count(entry) < self.count(entry)
-                || known.sum(|it| it.is_like(entry) && it.allows_blame_of(entry)) < Some(*count)
+        let (own, known) = (self.by_likeness(), known.by_likeness());
+        let new = self.0.values().filter(move |(entry, count)| {
+            known.count(entry, |_| true) < own.count(entry, |_| true)
+                || known.count(entry, |it| it.allows_blame_of(entry)) < Some(*count)
         });
         new.map(|(entry, _)| entry)
     }

@@ -120,11 +120,9 @@ impl KnownFinding {
         location.trim().to_owned()
     }
 
-    /// [`Self::location`] without an allocation, because each entry of a case is compared with each other one.
-    fn location_bytes(&self) -> impl Iterator<Item = u8> {
-        let (pointer, detail) = (self.pointer.trim(), self.detail.trim());
-        let space = (!pointer.is_empty() && !detail.is_empty()).then_some(b' ');
-        pointer.bytes().chain(space).chain(detail.bytes())
+    /// What the entries have in common that are [like](Self::is_like) this one.
+    pub(crate) fn likeness(&self) -> (Option<Tier>, &str, String) {
+        (self.tier, &self.step_name, self.location())
     }
 
     /// The path that is blamed.
@@ -152,7 +150,6 @@ impl KnownFinding {
 
     /// Whether it is the same difference, whoever is blamed.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
-        (self.tier, &self.step_name) == (other.tier, &other.step_name)
-            && self.location_bytes().eq(other.location_bytes())
+        self.likeness() == other.likeness()
     }
 }
