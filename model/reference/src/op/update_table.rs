@@ -63,13 +63,19 @@ pub(crate) fn update_table(
         removed_us: call.now_us + service.choices.index_deletion_us(serial),
     };
     let index_lag = service.choices.global_index_lag(serial);
+    let index_updated_us = call.now_us + service.choices.index_update_us(serial);
+    let index_end_us = if keeps_table_status(input) {
+        index_updated_us
+    } else {
+        updated_us
+    };
     let warm_times = WarmThroughputTimes {
         now_us: call.now_us,
         updated_us,
+        index_updated_us: index_end_us,
         warm_us: call.now_us + service.choices.warm_throughput_change_us(serial),
     };
     let encrypted_us = call.now_us + service.choices.encryption_change_us(serial);
-    let index_updated_us = call.now_us + service.choices.index_update_us(serial);
     let throttling = service.throttling();
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
     let table = service
@@ -128,11 +134,6 @@ pub(crate) fn update_table(
     check_capacity_quotas(table, &definition, call.now_us)?;
     check_change_quotas(throttling, table, &definition, call.now_us)?;
     // An index that changes together with its table is UPDATING for as long as the table (record 21.9).
-    let index_end_us = if keeps_table_status(input) {
-        index_updated_us
-    } else {
-        updated_us
-    };
     begin_index_changes(table, &definition, input, call.now_us, index_end_us);
     record_capacity_changes(table, &definition, call.now_us, index_end_us);
     record_setting_changes(table, &definition, call.now_us);

@@ -47,6 +47,8 @@ pub(crate) struct WarmThroughputTimes {
     pub now_us: i64,
     /// When a new capacity or billing mode takes effect.
     pub updated_us: i64,
+    /// When that of an index does.
+    pub index_updated_us: i64,
     /// When an explicitly requested warm throughput takes effect.
     pub warm_us: i64,
 }
@@ -109,11 +111,15 @@ impl WarmThroughputState {
             let mut kept = definition.global_indexes_not_being_deleted();
             kept.any(|global| global.index.name == *name)
         });
+        let index_times = WarmThroughputTimes {
+            updated_us: times.index_updated_us,
+            ..times
+        };
         for global in definition.global_indexes_not_being_deleted() {
             warm.indexes
                 .entry(global.index.name.clone())
                 .or_insert_with(|| WarmSetting::new(definition.billing, global.throughput))
-                .track_capacity(definition.billing, global.throughput, times);
+                .track_capacity(definition.billing, global.throughput, index_times);
         }
         for update in input.global_secondary_index_updates.iter().flatten() {
             let GlobalSecondaryIndexUpdate { update, create, .. } = update;
@@ -218,7 +224,12 @@ impl WarmSetting {
         self.units = self.units_at(times.now_us);
         let is_pending = |(_, due_us): &(Throughput, i64)| *due_us > times.now_us;
         self.requested = self.requested.filter(is_pending);
-        self.implied_by_capacity = Some((baseline(billing, throughput), times.updated_us));
+        // A change of something else does not delay what an earlier one has scheduled.
+        let implied = baseline(billing, throughput);
+        let earlier = self
+            .implied_by_capacity
+            .filter(|(units, _)| *units == implied);
+        self.implied_by_capacity = earlier.or(Some((implied, times.updated_us)));
     }
 
     /// Applies an UpdateTable value. The latest request wins (record 10.24).

@@ -204,3 +204,23 @@ fn a_restored_table_derives_warm_throughput_from_its_capacity() {
         warm_description(3, 3, "ACTIVE")
     );
 }
+
+#[test]
+fn an_index_is_warm_as_soon_as_it_has_its_new_capacity() {
+    let mut aws = TestService::with_aws_delays();
+    aws.ok("CreateTable", provisioned_table_input(1, 1));
+    aws.wait_for_pending_changes();
+    let index = json!({"IndexName": "by-genre", "ProvisionedThroughput": capacity(20, 30)});
+    update(
+        &mut aws,
+        json!({"GlobalSecondaryIndexUpdates": [{"Update": index}]}),
+    );
+    // The index takes two seconds. A change of the table in between does not delay it.
+    aws.advance_s(1);
+    update(&mut aws, json!({"ProvisionedThroughput": capacity(2, 2)}));
+    aws.advance_s(1);
+    assert_eq!(
+        *index_warm_throughput(&aws.describe("music")),
+        warm_description(20, 30, "ACTIVE")
+    );
+}

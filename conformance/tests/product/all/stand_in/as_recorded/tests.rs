@@ -218,7 +218,7 @@ async fn a_table_is_not_held_to_the_creation_time_of_an_earlier_one() {
 }
 
 #[tokio::test]
-#[ignore = "100 searches take ten minutes; .ci/run full runs it"]
+#[ignore = "100 searches take half an hour; .ci/run full runs it"]
 async fn explore_passes_with_any_of_100_seeds() {
     let mut failed_seeds = Vec::new();
     for seed in crate::all::many_seeds() {
