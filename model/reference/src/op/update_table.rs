@@ -64,6 +64,7 @@ pub(crate) fn update_table(
     };
     let index_lag = service.choices.global_index_lag(serial);
     let index_updated_us = call.now_us + service.choices.index_update_us(serial);
+    // An index that changes together with its table is UPDATING for as long as the table (record 21.9).
     let index_end_us = if keeps_table_status(input) {
         index_updated_us
     } else {
@@ -133,7 +134,6 @@ pub(crate) fn update_table(
     let warm_throughput = table.warm.updated(input, &definition, warm_times)?;
     check_capacity_quotas(table, &definition, call.now_us)?;
     check_change_quotas(throttling, table, &definition, call.now_us)?;
-    // An index that changes together with its table is UPDATING for as long as the table (record 21.9).
     begin_index_changes(table, &definition, input, call.now_us, index_end_us);
     record_capacity_changes(table, &definition, call.now_us, index_end_us);
     record_setting_changes(table, &definition, call.now_us);

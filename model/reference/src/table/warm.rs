@@ -47,7 +47,7 @@ pub(crate) struct WarmThroughputTimes {
     pub now_us: i64,
     /// When a new capacity or billing mode takes effect.
     pub updated_us: i64,
-    /// When that of an index does.
+    /// When the new capacity of an index takes effect.
     pub index_updated_us: i64,
     /// When an explicitly requested warm throughput takes effect.
     pub warm_us: i64,
@@ -224,7 +224,7 @@ impl WarmSetting {
         self.units = self.units_at(times.now_us);
         let is_pending = |(_, due_us): &(Throughput, i64)| *due_us > times.now_us;
         self.requested = self.requested.filter(is_pending);
-        // A change of something else does not delay what an earlier one has scheduled.
+        // A change of another setting does not delay the rise that an earlier change has scheduled.
         let implied = baseline(billing, throughput);
         let earlier = self
             .implied_by_capacity

@@ -89,11 +89,11 @@ impl KnownFinding {
     }
 }
 
-type Likeness<'a> = (Option<Tier>, &'a str, String);
+type EntryKey<'a> = (Option<Tier>, &'a str, String);
 
-struct ByLikeness<'a>(BTreeMap<Likeness<'a>, Vec<(&'a KnownFinding, u64)>>);
+struct EntriesByKey<'a>(BTreeMap<EntryKey<'a>, Vec<(&'a KnownFinding, u64)>>);
 
-impl<'a> ByLikeness<'a> {
+impl<'a> EntriesByKey<'a> {
     /// The sum of the counts of the entries that are like this one and that `counts` chooses; `None` if there is no such entry.
     fn count(
         &self,
@@ -102,7 +102,7 @@ impl<'a> ByLikeness<'a> {
     ) -> Option<u64> {
         let counted = self
             .0
-            .get(&entry.likeness())?
+            .get(&entry.key())?
             .iter()
             .filter(|(it, _)| counts(it));
         counted.map(|(_, count)| *count).reduce(u64::saturating_add)
@@ -162,16 +162,13 @@ impl KnownDifferences {
         counted.map(|(_, count)| *count).reduce(u64::saturating_add)
     }
 
-    /// Its entries by their likeness. A case may have hundreds, each of which is looked up in those of another run.
-    fn by_likeness(&self) -> ByLikeness<'_> {
+    /// Its entries by their [key](KnownFinding::key). A case may have hundreds, each of which is looked up in those of another run.
+    fn by_key(&self) -> EntriesByKey<'_> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for (entry, count) in self.0.values() {
-            groups
-                .entry(entry.likeness())
-                .or_default()
-                .push((entry, *count));
+            groups.entry(entry.key()).or_default().push((entry, *count));
         }
-        ByLikeness(groups)
+        EntriesByKey(groups)
     }
 
     /// How many differences the place of a found entry is known to have with its blame, and whether that is rounded up.
@@ -201,7 +198,7 @@ impl KnownDifferences {
         &'a self,
         found: &'a Self,
     ) -> impl Iterator<Item = &'a KnownFinding> {
-        let (entries, found) = (self.0.values(), found.by_likeness());
+        let (entries, found) = (self.0.values(), found.by_key());
         entries
             .filter(move |(it, count)| {
                 found.count(it, |_| true).is_none() && !it.is_rounded(*count)
@@ -212,7 +209,7 @@ impl KnownDifferences {
 
     /// The entries of `self` that `known` lacks, has with a smaller count, or blames on another than their path.
     pub fn not_covered_by<'a>(&'a self, known: &'a Self) -> impl Iterator<Item = &'a KnownFinding> {
-        let (own, known) = (self.by_likeness(), known.by_likeness());
+        let (own, known) = (self.by_key(), known.by_key());
         let new = self.0.values().filter(move |(entry, count)| {
             known.count(entry, |_| true) < own.count(entry, |_| true)
                 || known.count(entry, |it| it.allows_blame_of(entry)) < Some(*count)

@@ -121,7 +121,7 @@ impl KnownFinding {
     }
 
     /// What the entries have in common that are [like](Self::is_like) this one.
-    pub(crate) fn likeness(&self) -> (Option<Tier>, &str, String) {
+    pub(crate) fn key(&self) -> (Option<Tier>, &str, String) {
         (self.tier, &self.step_name, self.location())
     }
 
@@ -150,6 +150,7 @@ impl KnownFinding {
 
     /// Whether it is the same difference, whoever is blamed.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
-        self.likeness() == other.likeness()
+        (self.tier, &self.step_name) == (other.tier, &other.step_name)
+            && self.location() == other.location()
     }
 }
