@@ -21,6 +21,7 @@ use lookback_explore::settings::Settings;
 use lookback_reference::Choices;
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Server};
+use lookback_reproduce::files::Folder;
 use lookback_reproduce::{Limits, Reproduction, TrackedFailure, reproduce, test_of_whole_case};
 use serde_json::{Value, json};
 use service::Defect;
@@ -398,6 +399,9 @@ async fn written_tests_are_proven(corpus: &Corpus) {
     std::fs::create_dir_all(&folder).unwrap();
     let python = std::env::var("PYTHON").unwrap_or("python3".to_owned());
     let mut wrong = Vec::new();
+    Folder::of_tests(folder.to_path_buf())
+        .add_helpers()
+        .unwrap();
     for row in rows() {
         let (file, shrunk) = (
             folder.join(format!("test_{}.py", row.0.replace('-', "_"))),

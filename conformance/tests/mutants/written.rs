@@ -22,6 +22,7 @@ use lookback_client::http::HttpClient;
 use lookback_client::{Identities, Request, Target};
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Running, Server};
+use lookback_reproduce::files::Folder;
 use lookback_reproduce::test_of_whole_case;
 use serde_json::{Value, json};
 
@@ -237,7 +238,9 @@ fn prove(mutants: &[Mutant], corpus: &Corpus) {
     };
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("written");
     drop(std::fs::remove_dir_all(&folder));
-    std::fs::create_dir_all(folder.join("whole")).unwrap();
+    Folder::of_tests(folder.join("whole"))
+        .add_helpers()
+        .unwrap();
     let is_plain = |it: &&Case| {
         // A pytest file cannot send calls at a set rate.
         let sends_load = ["$rates", "$burst"]

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use lookback_command::{CommandError, quote};
 
-use crate::pytest::{ENDPOINT_VARIABLE, snake_case};
+use crate::pytest::{ENDPOINT_VARIABLE, HELPERS_MODULE, helpers_and_mark, snake_case};
 use crate::reproduction::Reproduction;
 
 /// The subfolder for differences from the reference model that violate no *clause*, that is, no known rule of DynamoDB. Its `.skip` suffix
@@ -74,6 +74,23 @@ impl Folder {
             .any(|folder| folder.path().join(file).exists())
     }
 
+    /// Writes the file of helpers that its tests share, unless it has one that serves them. Returns the name by which they import it.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn add_helpers(&self) -> Result<String, CommandError> {
+        let (text, mark) = helpers_and_mark();
+        let candidate = |number| {
+            let name = numbered(HELPERS_MODULE, '_', number) + ".py";
+            (self.path.join(name), text.clone())
+        };
+        let (path, _) = write_first_free(candidate, |existing| existing.contains(&mark))?;
+        let module = path.file_stem().unwrap_or_default().to_string_lossy();
+        // pytest imports the tests of a package by their full names.
+        let is_package = self.path.join("__init__.py").exists();
+        Ok(format!("{}{module}", if is_package { "." } else { "" }))
+    }
+
     /// Writes the test of a reproduction, unless a file of that name already has the same test body. `text` returns the file's contents
     /// for a given test name. Returns the path and the contents of the new or existing file.
     ///
@@ -93,9 +110,12 @@ impl Folder {
         if self.has_namesake(&self.file_name(&name)) {
             name += &format!("_in_{}", snake_case(&self.path.to_string_lossy()));
         }
+        let [usual_import, import] =
+            [HELPERS_MODULE, &self.add_helpers()?].map(|it| format!("from {it} import"));
         let candidate = |number| {
             let name = numbered(&name, '_', number);
-            (self.path.join(self.file_name(&name)), text(&name))
+            let text = text(&name).replacen(&usual_import, &import, 1);
+            (self.path.join(self.file_name(&name)), text)
         };
         write_first_free(candidate, |existing| existing.contains(&body))
     }
@@ -105,7 +125,7 @@ impl Folder {
 pub fn accompanies_cases(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let has_test_prefix = matches!(name.split_once('_'), Some((COLLECTED | UNASKED, _)));
-    let is_test = has_test_prefix && name.ends_with(".py");
+    let is_test = (has_test_prefix || name.starts_with(HELPERS_MODULE)) && name.ends_with(".py");
     let is_cache_of_python =
         name == ".pytest_cache" || path.parent().is_some_and(|it| it.ends_with("__pycache__"));
     is_test || is_cache_of_python || name == UNCONFIRMED

@@ -1,5 +1,5 @@
-//! Writes a sequence, the flat list of a case's steps, as a pytest file that needs only boto3: the test first, and then the helpers that it
-//! uses.
+//! Writes a sequence, the flat list of a case's steps, as a pytest file that needs only boto3, and the file of helpers that the
+//! tests of its folder share.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -8,7 +8,7 @@
 //! | `requests`, `shapes`, `delays` | the call that sends a request, and the errors after which it is repeated |
 //! | `conditions`, `values`, `names`, `loops` | the expectations and values of a case as Python |
 //! | `guard` | keeps the test from changing what it has not created |
-//! | `helpers`, `layout` | the parts of `helpers.py` that the test uses, and the breaks of lines |
+//! | `helpers`, `layout` | the shared file and the imports from it, and the breaks of lines |
 
 mod body;
 mod calls;
@@ -37,6 +37,7 @@ use body::TestBody;
 
 pub use body::body;
 pub use faults::RESTART_VARIABLE;
+pub use helpers::{MODULE as HELPERS_MODULE, file_and_mark as helpers_and_mark};
 pub use loops::is_one_loop;
 pub use steps::needs_movable_clock;
 
@@ -102,15 +103,17 @@ fn head(name: &str, body: &TestBody, runs: u16) -> String {
     head + &layout::wrapped(&signature, layout::TOP_LEVEL)
 }
 
-/// The text of a pytest file: imports, the test with `paragraphs` as its docstring, and the helpers that it uses.
+/// The text of a pytest file: imports, settings, and the test with `paragraphs` as its docstring.
 fn file(name: &str, paragraphs: &[String], body: &TestBody, runs: u16) -> String {
     let test = head(name, body, runs) + &layout::docstring(paragraphs) + &body.text;
-    let (imports, definitions) = helpers::imports_and_definitions(&test, body);
+    let mut head = helpers::imports(&test);
+    if !body.settings.is_empty() {
+        head += &format!("\n{}", body.settings);
+    }
+    // A linter takes an imported fixture for an unused name, which the parameter then hides.
     format!(
-        "\"\"\"A regression test that Lookback has written. It needs pytest and boto3.\n\n\
-         Set {ENDPOINT_VARIABLE} to the URL of an emulator. To verify the test on DynamoDB itself, with your own\n\
-         credentials and region and at your cost, set it to \"aws\". The test deletes what it creates.\n\"\"\"\n\n\
-         {imports}\n\n{test}\n\n# Helpers\n\n\n{definitions}"
+        "\"\"\"A regression test that Lookback has written. Set {ENDPOINT_VARIABLE} to the URL of your emulator.\"\"\"\n\n\
+         # ruff: noqa: F401, F811\n{head}\n\n{test}"
     )
 }
 

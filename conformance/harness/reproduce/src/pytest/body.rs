@@ -7,27 +7,41 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::fault::items_before_restart;
 use lookback_cases::finding::Finding;
-use serde_json::{Value, json};
+use serde_json::{Map, json};
 
+use super::delays::THROTTLES;
 use super::values::quoted;
-use super::writer::TestWriter;
-use super::{faults, guard, layout, steps};
-use crate::json::{Strings, has_string};
+use super::writer::{RAW_TIMES, TestWriter};
+use super::{faults, guard, helpers, layout, steps};
+use crate::json::Strings;
 use crate::sequence::Sequence;
 use crate::source;
 use crate::step::{self, Marks, Step, TABLE_PREFIX};
 
 /// With more tables than this, the test writes their names inline instead of defining a variable for each.
 const NAMED_TABLES_MAX: usize = 4;
+/// What the helper `read_export` reads only if it is asked to, because a broken part would fail a test that is about another.
+const EXPORT_PARTS: [&str; 13] = [
+    "keys",
+    "lines",
+    "items",
+    "records",
+    "summary",
+    "summary_text",
+    "times",
+    "files",
+    "files_text",
+    "data",
+    "sums",
+    "encryption",
+    "wrong",
+];
 
 /// The statements of a test function, and what they need of `helpers.py`.
 pub struct TestBody {
     pub text: String,
-    /// Python assignments, such as `ITEMS_BEFORE_RESTART = 200`, that give constants of the helpers the values that this test needs.
-    pub constants: Vec<String>,
-    /// The helpers have statements below a comment such as `# only with: ImportTable`. The test's file gets such a statement if one of the
-    /// comment's words is in this set.
-    pub words: BTreeSet<String>,
+    /// The assignment of `SETTINGS`, with the fields of the helpers' `DEFAULTS` that this test needs otherwise. Empty if there are none.
+    pub settings: String,
 }
 
 /// The body of the test for a sequence. `finding` says how the final check has failed on the service, if it has.
@@ -45,27 +59,9 @@ pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> TestBody {
     writer.name_resources();
     writer.write_all_steps(bare_steps);
 
-    // A test that restarts the service during a large import first waits until `item_count` items are processed, so that the import is
-    // well under way. The count is 0 if no upload is large, and the test then needs no code for that wait.
-    let longest_upload = sequence.iter().map(|step| step.sent().len()).max();
-    let item_count = items_before_restart(longest_upload.unwrap_or_default());
-    if item_count > 0 {
-        writer.select_helpers("lookback_large_import");
-    }
-    let constants = vec![
-        writer.constant("ITEMS_BEFORE_RESTART", &json!(item_count)),
-        writer.constant("TRANSIENT_ERRORS", &json!(writer.transient_errors)),
-        writer.constant(
-            "REPETITION_ERRORS: list[str]",
-            &faults::repetition_errors(sequence),
-        ),
-    ];
-    let mut words = words_of(sequence);
-    words.extend(writer.words);
     TestBody {
+        settings: writer.settings(),
         text: writer.text,
-        constants,
-        words,
     }
 }
 
@@ -81,29 +77,15 @@ fn bare_step(step: &Step) -> Step {
     bare
 }
 
-/// The words in the steps, such as operations and fields, which select optional parts of `helpers.py`.
+/// The words in the steps, such as the parts of an export that they look at.
 fn words_of(sequence: &Sequence) -> BTreeSet<String> {
+    // `${data}` stays one word with its braces, so that the name of a variable is not taken for a part.
+    let is_separator = |letter: char| !letter.is_ascii_alphanumeric() && !"_${}".contains(letter);
     let mut words = BTreeSet::new();
     for step in &sequence.steps {
-        // `each_string` does not visit the names of an expectation's own fields, so look separately for `crc`, which checks the response's
-        // checksum. `always` is what a polling step expects of the responses before its last.
-        if has_string(&json!([step.expectation(), step.always()]), "crc") {
-            words.insert("crc".to_owned());
-        }
-        step.each_string(&mut |text| add_words(text, &mut words));
+        step.each_string(&mut |text| words.extend(text.split(is_separator).map(str::to_owned)));
     }
     words
-}
-
-fn add_words(text: &str, words: &mut BTreeSet<String>) {
-    // `${arn}` stays one word with its braces, so that the name of a variable cannot select a statement by accident.
-    let is_separator = |letter: char| !letter.is_ascii_alphanumeric() && !"_${}".contains(letter);
-    for word in text.split(is_separator) {
-        // This prefix is reserved for the words that the writer selects itself.
-        if !word.starts_with("lookback_") {
-            words.insert(word.to_owned());
-        }
-    }
 }
 
 impl TestWriter<'_> {
@@ -119,9 +101,39 @@ impl TestWriter<'_> {
         }
     }
 
-    /// The Python statement that assigns a value to a constant of the file.
-    fn constant(&self, name: &str, value: &Value) -> String {
-        let assignment = format!("{name} = {}", self.boto3().value(value));
+    /// See [`TestBody::settings`]. Call this last.
+    fn settings(&self) -> String {
+        let (sequence, used) = (self.sequence, helpers::identifiers(&self.text));
+        let mut settings = Map::from_iter(self.flags.iter().map(|it| ((*it).into(), true.into())));
+        // These helpers compare the times of responses with numbers.
+        if used.contains("wait_until_restorable") || used.contains("send") {
+            settings.insert(RAW_TIMES.to_owned(), true.into());
+        }
+        if !self.transient_errors.iter().eq(&BTreeSet::from(THROTTLES)) {
+            settings.insert("transient_errors".to_owned(), json!(self.transient_errors));
+        }
+        let repetition_errors = faults::repetition_errors(sequence);
+        if repetition_errors != json!([]) {
+            settings.insert("repetition_errors".to_owned(), repetition_errors);
+        }
+        // A large import has to be well under way when the service is restarted.
+        let longest_upload = sequence.iter().map(|step| step.sent().len()).max();
+        let item_count = items_before_restart(longest_upload.unwrap_or_default());
+        if item_count > 0 && sequence.restart_count() > 0 {
+            settings.insert("items_before_restart".to_owned(), json!(item_count));
+        }
+        if used.contains("read_export") {
+            let words = words_of(sequence);
+            let is_read = |part: &&str| {
+                words.contains(*part) || used.contains(*part) || self.text.contains(&quoted(part))
+            };
+            let parts = Vec::from_iter(EXPORT_PARTS.into_iter().filter(is_read));
+            settings.insert("export_parts".to_owned(), json!(parts));
+        }
+        if settings.is_empty() {
+            return String::new();
+        }
+        let assignment = format!("SETTINGS = {}", self.boto3().value(&settings.into()));
         layout::wrapped(&assignment, layout::TOP_LEVEL)
     }
 

@@ -1,4 +1,4 @@
-"""What written tests with faults are made of, beside `helpers.py`. They get their imports from there."""
+"""The helpers of written tests with faults. A folder of tests gets them at the end of `helpers.py`, in one file."""
 
 import contextlib
 import functools
@@ -12,7 +12,20 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
-from helpers import Client, client, endpoint, now, optional, polls, response_of, retry, together, wait, wait_for_table
+from helpers import (
+    CURRENT,
+    Client,
+    client,
+    endpoint,
+    now,
+    optional,
+    polls,
+    response_of,
+    retry,
+    together,
+    wait,
+    wait_for_table,
+)
 
 
 def with_lost_response(call: Any, *arguments: Any, **request: Any) -> Any:
@@ -26,7 +39,6 @@ def with_duplicate(call: Any, *arguments: Any, **request: Any) -> Any:
     responses: list[Any] = []
     together(*[lambda: responses.append(response_of(once) or {})] * 2)
     accepted = [it for it in responses if "Error" not in it]
-    # only with: ExportTableToPointInTime ImportTable
     assert len({job_arn(it) for it in accepted}) < 2, "the duplicate has started a second job"
     return accepted[0] if accepted else send_again(once)
 
@@ -41,7 +53,6 @@ def with_disconnect(ddb: Client, call: Any, *arguments: Any, **request: Any) -> 
     """Sends a request, closes the connection before the response, and then sends it again."""
     cut_first_try(ddb, 1)
     response = send_again(functools.partial(call, *arguments, **request))
-    # only with: ImportTable
     if not response and "TableCreationParameters" in request:
         table = ddb.describe_table(TableName=request["TableCreationParameters"]["TableName"])["Table"]
         imports = ddb.list_imports(TableArn=table["TableArn"])["ImportSummaryList"]
@@ -63,17 +74,12 @@ def cut_first_try(ddb: Client, share: float) -> None:
     ddb.meta.events.register("before-send", send_and_close)
 
 
-# With these errors, a service may say that an earlier copy of a request has taken effect.
-REPETITION_ERRORS: list[str] = []
-
-
 def send_again(call: Any, first: Any = None) -> Any:
     """The response to the retry of a request, or the first one if the retry is rejected for that."""
     response = response_of(call) or {}
-    if response.get("Error", {}).get("Code") in REPETITION_ERRORS:
+    if response.get("Error", {}).get("Code") in CURRENT["repetition_errors"]:
         return first
     assert "Error" not in response, response["Error"]
-    # only with: ExportTableToPointInTime ImportTable
     assert not first or job_arn(response) == job_arn(first), "the retry has started a second job"
     return response
 
@@ -84,45 +90,36 @@ def job_arn(response: Any) -> Any:
     return export or optional(response, ["ImportTableDescription", "ImportArn"])
 
 
-# The restart comes when the import has processed so many items.
-ITEMS_BEFORE_RESTART = 0
-
-
 def with_restart(ddb: Client, signal: str, call: Any, *arguments: Any, **request: Any) -> Any:
     """Restarts the emulator during a job, which may then fail or vanish. If it does, starts it again."""
     first = call(*arguments, **request)
-    # only with: lookback_large_import
-    for _ in range(300 if "ImportTableDescription" in first else 0):
-        job = describe_job(ddb, first)
-        if not in_progress(job) or job["ImportTableDescription"].get("ProcessedItemCount", 0) >= ITEMS_BEFORE_RESTART:
-            break
-        time.sleep(0.01)
+    if CURRENT["items_before_restart"]:
+        for _ in range(300 if "ImportTableDescription" in first else 0):
+            job = describe_job(ddb, first)
+            count = optional(job, ["ImportTableDescription", "ProcessedItemCount"]) or 0
+            if not in_progress(job) or count >= CURRENT["items_before_restart"]:
+                break
+            time.sleep(0.01)
     restart(ddb, signal)
     end = wait_for_end(lambda: describe_job(ddb, first))
     is_complete = end and not {"FAILED", "CANCELLED", "DELETED"} & set(end)
-    # only with: UpdateTable DeleteTable
     is_complete = is_complete and call.__name__ not in ("update_table", "delete_table")
     if is_complete or not in_progress(first):
         return first
-    # only with: ImportTable
     if table := request.get("TableCreationParameters", {}).get("TableName"):
         wait_for_end(lambda: response_of(ddb.describe_table, TableName=table))
         response_of(ddb.delete_table, TableName=table)
         wait_for_table(ddb, table, "GONE")
-    # only with: ClientToken
     request |= {"ClientToken": request["ClientToken"] + "2"} if "ClientToken" in request else {}
     return send_again(functools.partial(call, *arguments, **request)) or first
 
 
 def describe_job(ddb: Client, response: Any) -> Any:
     """Describes what the request of this response has started."""
-    # only with: CreateBackup
     if "BackupDetails" in response:
         return response_of(ddb.describe_backup, BackupArn=response["BackupDetails"]["BackupArn"])
-    # only with: ExportTableToPointInTime
     if "ExportDescription" in response:
         return response_of(ddb.describe_export, ExportArn=response["ExportDescription"]["ExportArn"])
-    # only with: ImportTable
     if "ImportTableDescription" in response:
         return response_of(ddb.describe_import, ImportArn=response["ImportTableDescription"]["ImportArn"])
     return response_of(ddb.describe_table, TableName=response["TableDescription"]["TableName"])
@@ -143,7 +140,7 @@ def wait_for_end(describe: Any) -> list[str]:
     for _ in polls():
         if not in_progress(response := describe()):
             break
-    assert in_progress(response) == []
+    assert not in_progress(response), f"the work stays {in_progress(response)}"
     return statuses(response)
 
 
@@ -184,7 +181,7 @@ def restart_under_writes(ddb: Client, signal: str, table: str, items_per_write: 
             restart(ddb, signal)
         finally:
             numbers.clear()
-    assert acknowledged
+    assert acknowledged, "no write was acknowledged"
     return sent, acknowledged
 
 

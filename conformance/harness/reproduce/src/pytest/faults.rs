@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 
 use super::requests::Invocation;
 use super::values::{joined, quoted};
-use super::writer::TestWriter;
+use super::writer::{GIVES_UP_EARLY, TestWriter};
 use crate::json::{Json, only_field, segments};
 use crate::sequence::Sequence;
 use crate::step::{self, Step, TABLE_PREFIX};
@@ -30,10 +30,8 @@ pub const RESTART_VARIABLE: &str = "DYNAMODB_RESTART";
 
 // `helpers.py` has optional statements, each below a comment `# only with: WORD`. The test's file gets them if `select_helpers` is called
 // with that word. So these two have to be spelled as they are there.
-/// Selects the statement that shortens the timeout of `polls`, so that a test does not wait hours for a job that never ends.
-const HELPERS_FOR_STUCK_JOB: &str = "lookback_stuck";
-/// Selects the statements by which the clean-up lists backups, to find those whose ARNs the test has never seen.
-const HELPERS_FOR_UNSEEN_BACKUPS: &str = "lookback_unseen_backups";
+/// The setting by which the clean-up lists backups, to find those whose ARNs the test has never seen.
+const LISTS_BACKUPS: &str = "lists_backups";
 
 // The Python conditions on the items that are `found` after a restart under writes.
 const NO_WRITE_IS_LOST: &str = "[it for it in acknowledged if it not in found] == []";
@@ -104,7 +102,7 @@ impl<'s> TestWriter<'s> {
             self.transient_errors.insert((*error).to_owned());
         }
         if let Some(Harm::StuckJob { .. }) = self.harm_of(step) {
-            self.select_helpers(HELPERS_FOR_STUCK_JOB);
+            self.flags.insert(GIVES_UP_EARLY);
         }
         match step.fault() {
             Some(stop) if stop.shutdown().is_some() => self.write_interrupted_call(step, stop),
@@ -123,7 +121,7 @@ impl<'s> TestWriter<'s> {
         // The first try of a CreateBackup may have made a backup too, whose ARN the test has never seen. So the test waits for all backups
         // of the table, and its clean-up finds them by listing.
         if step.calls(CreateBackup) {
-            self.select_helpers(HELPERS_FOR_UNSEEN_BACKUPS);
+            self.flags.insert(LISTS_BACKUPS);
             let table = self.boto3().value(step.input().at("TableName"));
             let listing = format!("ddb.list_backups(TableName={table})");
             self.line(&format!("wait_for_end(lambda: {listing})"));

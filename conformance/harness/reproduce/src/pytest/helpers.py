@@ -1,6 +1,7 @@
-"""What written tests are made of. Each gets only the definitions and imports that it uses.
+"""The helpers of the regression tests that Lookback has written into this folder. They need pytest and boto3.
 
-A statement below a comment `only with` is left out unless the test, or its case, has one of those words.
+Set DYNAMODB_ENDPOINT to the URL of an emulator. To verify a test on DynamoDB itself, with your own credentials and
+region and at your cost, set it to "aws". Each test deletes what it creates. Lookback never changes this file.
 """
 
 import base64
@@ -37,6 +38,29 @@ Client = Any
 DAY = 86_400
 
 
+# The file of a test names in SETTINGS what it needs otherwise.
+DEFAULTS: dict[str, Any] = {
+    # With these errors, a correct service asks for patience.
+    "transient_errors": ["ProvisionedThroughputExceededException", "RequestLimitExceeded", "ThrottlingException"],
+    # With these errors, a service may say that an earlier copy of a request has taken effect.
+    "repetition_errors": [],
+    # A restart comes when an import has processed so many items.
+    "items_before_restart": 0,
+    # What `read_export` reads of an export's files.
+    "export_parts": [],
+    # Whether times are the numbers that the service has sent.
+    "raw_times": False,
+    # Whether the test is about work that never ends, so that no poll waits long for it.
+    "gives_up_early": False,
+    # Whether the test may create a backup whose ARN it never sees.
+    "lists_backups": False,
+}
+
+
+# The settings of the test that is running.
+CURRENT = dict(DEFAULTS)
+
+
 def definition(table: str, keys: dict[str, str], **fields: Any) -> dict[str, Any]:
     """The fields of CreateTable. `keys` has the type of the partition key, and then that of any sort key."""
     return {
@@ -56,7 +80,7 @@ def wait_for_table(ddb: Client, table: str, goal: str = "ACTIVE") -> None:
             status = ddb.describe_table(TableName=table)["Table"]["TableStatus"]
         if status == goal or (waited_s > 60 and not status.endswith("ING")):
             break
-    assert status == goal
+    assert status == goal, f"the table is {status}, and not {goal}"
 
 
 def wait_for_backup(ddb: Client, arn: str) -> Any:
@@ -318,43 +342,45 @@ def read_export(s3: Client, export: Any, parse: Any = json.loads) -> dict[str, A
     """What an export has written."""
     (root, folder), name = export_folder(export), export["ExportArn"].rpartition("/")[2]
     found = {"description": export, "id": name, "root": root, "folder": folder}
-    # only with: keys
-    found["keys"] = [it.replace(root, "").replace(name, "ID") for it in object_keys(s3, export["S3Bucket"], root)]
-    # only with: lines
-    found["lines"] = export_lines(s3, export)
-    # only with: items
-    found["items"] = [it["Item"] for it in map(parse, export_lines(s3, export)) if "Item" in it]
-    # only with: records
-    found["records"] = [record(it) for it in map(parse, export_lines(s3, export)) if "Keys" in it]
-    # only with: summary summary_text times files files_text data sums encryption wrong
-    objects = {it: describe_object(s3, export["S3Bucket"], it) for it in object_keys(s3, export["S3Bucket"], root)}
-    # only with: summary summary_text times sums encryption wrong
-    summary = objects.get(folder + "manifest-summary.json", {})
-    # only with: summary summary_text
-    found |= {"summary": summary.get("json"), "summary_text": summary.get("text")}
-    # only with: times
-    times = {k: it for k, it in summary.get("json", {}).items() if k.endswith("Time") and isinstance(it, str)}
-    # only with: times
-    found["times"] = {
-        k: datetime.datetime.fromisoformat(it.replace("Z", "+00:00")).timestamp() for k, it in times.items()
-    }
-    # only with: files files_text sums encryption wrong
-    manifest = objects.get(folder + "manifest-files.json", {})
-    # only with: files files_text sums wrong
-    found |= {"files": [*map(json.loads, manifest["lines"])] if manifest else None, "files_text": manifest.get("text")}
-    # only with: data sums encryption wrong
-    found["data"] = [{**objects[it], "items": len(objects[it]["lines"])} for it in data_keys(s3, export)]
-    # only with: sums
-    found["sums"] = {
-        "described": export.get("ItemCount"),
-        "summary": summary.get("json", {}).get("itemCount"),
-        "files": sum(it.get("itemCount", 0) for it in found["files"]) if manifest else None,
-        "data": sum(it["items"] for it in found["data"]),
-    }
-    # only with: encryption
-    found["encryption"] = sorted({it["sse"] for it in [summary, manifest, *found["data"]] if it}, key=str)
-    # only with: wrong
-    found["wrong"] = contradictions(objects, [summary, manifest], found["files"] or [], found["data"])
+    parts = set(CURRENT["export_parts"])
+    if "keys" in parts:
+        found["keys"] = [it.replace(root, "").replace(name, "ID") for it in object_keys(s3, export["S3Bucket"], root)]
+    if "lines" in parts:
+        found["lines"] = export_lines(s3, export)
+    if "items" in parts:
+        found["items"] = [it["Item"] for it in map(parse, export_lines(s3, export)) if "Item" in it]
+    if "records" in parts:
+        found["records"] = [record(it) for it in map(parse, export_lines(s3, export)) if "Keys" in it]
+    if parts - {"keys", "lines", "items", "records"}:
+        keys = object_keys(s3, export["S3Bucket"], root)
+        objects = {it: describe_object(s3, export["S3Bucket"], it) for it in keys}
+    if parts & {"summary", "summary_text", "times", "sums", "encryption", "wrong"}:
+        summary = objects.get(folder + "manifest-summary.json", {})
+    if parts & {"summary", "summary_text"}:
+        found |= {"summary": summary.get("json"), "summary_text": summary.get("text")}
+    if "times" in parts:
+        times = {k: it for k, it in summary.get("json", {}).items() if k.endswith("Time") and isinstance(it, str)}
+        found["times"] = {
+            k: datetime.datetime.fromisoformat(it.replace("Z", "+00:00")).timestamp() for k, it in times.items()
+        }
+    if parts & {"files", "files_text", "sums", "encryption", "wrong"}:
+        manifest = objects.get(folder + "manifest-files.json", {})
+    if parts & {"files", "files_text", "sums", "wrong"}:
+        found["files"] = [*map(json.loads, manifest["lines"])] if manifest else None
+        found["files_text"] = manifest.get("text")
+    if parts & {"data", "sums", "encryption", "wrong"}:
+        found["data"] = [{**objects[it], "items": len(objects[it]["lines"])} for it in data_keys(s3, export)]
+    if "sums" in parts:
+        found["sums"] = {
+            "described": export.get("ItemCount"),
+            "summary": summary.get("json", {}).get("itemCount"),
+            "files": sum(it.get("itemCount", 0) for it in found["files"]) if manifest else None,
+            "data": sum(it["items"] for it in found["data"]),
+        }
+    if "encryption" in parts:
+        found["encryption"] = sorted({it["sse"] for it in [summary, manifest, *found["data"]] if it}, key=str)
+    if "wrong" in parts:
+        found["wrong"] = contradictions(objects, [summary, manifest], found["files"] or [], found["data"])
     return found
 
 
@@ -514,13 +540,12 @@ def send(ddb: Client, operation: str, body: Any, method: str = "POST", path: str
         with contextlib.suppress(ValueError):
             reply.body = json.loads(reply.content)
         reply.error = reply.body.get("__type", "").rpartition("#")[2]
-        if reply.error not in TRANSIENT_ERRORS and (reply.status < 500 or waited_s > 0.5):
+        if reply.error not in CURRENT["transient_errors"] and (reply.status < 500 or waited_s > 0.5):
             break
     reply.message = reply.body.get("message") or reply.body.get("Message") or ""
-    # only with: crc
     reply.crc32 = str(zlib.crc32(reply.content))
-    # only with: CreateBackup
-    ddb.meta.events.emit(f"after-call.dynamodb.{operation}", parsed=reply.body, http_response=None, context={})
+    if operation == "CreateBackup":  # the clean-up listens
+        ddb.meta.events.emit("after-call.dynamodb.CreateBackup", parsed=reply.body, http_response=None, context={})
     return reply
 
 
@@ -538,8 +563,10 @@ def sender(ddb: Client, operation: str) -> Any:
 
 
 @pytest.fixture
-def prefix() -> str:
-    """How the names of everything that the test creates begin."""
+def prefix(request: pytest.FixtureRequest) -> str:
+    """How the names of everything that the test creates begin. Every client needs it, so it also applies SETTINGS."""
+    CURRENT.update(DEFAULTS | getattr(request.module, "SETTINGS", {}))
+    UNPREFIXED.clear()
     return "test-" + uuid.uuid4().hex[:12]
 
 
@@ -570,7 +597,6 @@ def s3(prefix: str) -> Iterator[Client]:
     yield s3
     for bucket in (it["Name"] for it in s3.list_buckets()["Buckets"] if it["Name"].startswith(prefix)):
         try:
-            # only with: put_bucket_policy
             response_of(s3.delete_bucket_policy, Bucket=bucket)
             for key in object_keys(s3, bucket):
                 s3.delete_object(Bucket=bucket, Key=key)
@@ -582,31 +608,23 @@ def s3(prefix: str) -> Iterator[Client]:
 
 def with_clean_up(ddb: Client, prefix: str) -> Iterator[Client]:
     """Yields the client. Afterwards, deletes what the test has created, once that is no longer in use."""
-    # only with: CreateBackup
     backups: list[Any] = []
-    # only with: CreateBackup
     ddb.meta.events.register("after-call.dynamodb.CreateBackup", lambda parsed, **_: backups.append(parsed))
     yield ddb
-    # only with: lookback_unseen_backups
-    listed = ddb.get_paginator("list_backups").paginate().search("BackupSummaries")
-    # only with: lookback_unseen_backups
-    backups += [{"BackupDetails": it} for it in listed if it["TableName"].startswith(prefix)]
+    if CURRENT["lists_backups"]:
+        listed = ddb.get_paginator("list_backups").paginate().search("BackupSummaries")
+        backups += [{"BackupDetails": it} for it in listed if it["TableName"].startswith(prefix)]
     for _ in polls():
         responses = {}
-        # only with: CreateBackup
         for arn in (it["BackupDetails"]["BackupArn"] for it in backups if "BackupArn" in it.get("BackupDetails", {})):
             responses[arn] = response_of(ddb.delete_backup, BackupArn=arn)
         names = ddb.get_paginator("list_tables").paginate().search("TableNames")
         tables = [it for it in names if str(it).startswith(prefix)]
-        # only with: creates
         tables += [it for it in UNPREFIXED if "Table" in response_of(ddb.describe_table, TableName=it)]
         for table in tables:
-            # only with: UpdateContinuousBackups
             off = {"PointInTimeRecoveryEnabled": False}  # or the deletion leaves a SYSTEM backup
-            # only with: UpdateContinuousBackups
             response_of(ddb.update_continuous_backups, TableName=table, PointInTimeRecoverySpecification=off)
             responses[table] = response_of(ddb.delete_table, TableName=table)
-            # only with: DeletionProtectionEnabled
             if responses[table].get("Error", {}).get("Code") == "ValidationException":
                 response = response_of(ddb.update_table, TableName=table, DeletionProtectionEnabled=False)
                 responses[table] = response if "Error" in response else {"Error": {"Code": "ResourceInUseException"}}
@@ -630,23 +648,18 @@ def client(service: str, **overrides: str) -> Client:
         "aws_access_key_id": env.get("AWS_ACCESS_KEY_ID", "111122223333"),
         "aws_secret_access_key": env.get("AWS_SECRET_ACCESS_KEY", "dummy"),
     }
-    # only with: s3
     if service == "s3":
         emulator["endpoint_url"] = os.environ.get("S3_ENDPOINT", endpoint())
     # In the legacy mode, boto3 gives up on a broken connection before it asks `retry`.
     retries = {"mode": "standard", "total_max_attempts": 1}
     session, config = boto3.Session(), Config(parameter_validation=False, retries=retries)
-    # only with: s3
     config.s3 = {"addressing_style": "path"}
-    # only with: lookback_times wait_until_restorable send
-    session._session.get_component("response_parser_factory").set_parser_defaults(timestamp_parser=lambda it: it)
+    if CURRENT["raw_times"]:
+        parsers = session._session.get_component("response_parser_factory")
+        parsers.set_parser_defaults(timestamp_parser=lambda it: it)
     result = session.client(service, config=config, **({} if endpoint() == "aws" else emulator) | overrides)
     result.meta.events.register("needs-retry", retry)
     return result
-
-
-# With these errors, a correct service asks for patience.
-TRANSIENT_ERRORS = ["ThrottlingException"]
 
 
 def retry(response: Any, **event: Any) -> int | None:
@@ -654,7 +667,8 @@ def retry(response: Any, **event: Any) -> int | None:
     status, code = (response[0].status_code, response[1].get("Error", {}).get("Code")) if response else (500, "")
     reasons = event["request_dict"]["context"].setdefault("reasons", [])
     reasons.append(code)
-    if reasons.count(code) > (24 if code in TRANSIENT_ERRORS else 12 if status == 503 else 5 if status >= 500 else 0):
+    is_transient = code in CURRENT["transient_errors"]
+    if reasons.count(code) > (24 if is_transient else 12 if status == 503 else 5 if status >= 500 else 0):
         return None
     wait(min(0.025 * 2 ** reasons.count(code), 60))
     return 0
@@ -679,8 +693,8 @@ def attempts(within_s: float) -> Iterator[Any]:
 
 def polls(within_s: float = 4 * 3600) -> Iterator[float]:
     """Yields the seconds waited so far, with growing pauses, until the time is up."""
-    # only with: lookback_stuck
-    within_s = patience(within_s, min(within_s, 5))
+    if CURRENT["gives_up_early"]:
+        within_s = patience(within_s, min(within_s, 5))
     waited_s = 0.0
     yield waited_s
     while waited_s < within_s:

@@ -1,21 +1,34 @@
-//! Selects the imports and definitions of `helpers.py` and `faults.py` that a generated test uses, so that its file is self-contained.
+//! The one file of helpers that the tests of a folder share, and the lines by which a test imports what it uses.
 //!
-//! This is no real parser of Python. It relies on the layout of those two files: two empty lines between definitions and nowhere else,
-//! and docstrings whose quotes start a line.
+//! That file is `helpers.py`, followed by the definitions of `faults.py`. This is no real parser of Python. It relies on the layout of those
+//! two: two empty lines between definitions and nowhere else, and docstrings whose quotes start a line.
 
 use std::collections::BTreeSet;
 
-use super::body::TestBody;
-use super::layout::code_of;
+use lookback_cases::finding::checksum;
+
+use super::layout::{self, code_of};
+
+/// The name of the module, unless a folder has another file of that name.
+pub const MODULE: &str = "lookback_helpers";
 
 /// Two empty lines. They separate the parts of a Python file: first its head with the imports, and then one definition each.
 const PART_SEPARATOR: &str = "\n\n\n";
 const HELPERS_PY: &str = include_str!("helpers.py");
 const FAULTS_PY: &str = include_str!("faults.py");
-/// Starts a comment in a helper, such as `# only with: ExportTableToPointInTime ImportTable`. The statement below that comment is kept
-/// only if one of the listed words is an identifier of the test, or is in [`TestBody::words`], which has the operations of its steps.
-const ONLY_WITH: &str = "# only with: ";
 const QUOTES: &str = "\"\"\"";
+
+/// The text of the file, and its last line. Users may edit the file, and that line still says which tests it serves.
+pub fn file_and_mark() -> (String, String) {
+    let faults = Vec::from_iter(FAULTS_PY.trim_end().split(PART_SEPARATOR).skip(1));
+    let code = [&[HELPERS_PY.trim_end()], faults.as_slice()].concat();
+    let code = code.join(PART_SEPARATOR);
+    let mark = format!(
+        "# Keep this line, by which Lookback knows that new tests can use these helpers: {}",
+        checksum("", "", &code)
+    );
+    (format!("{code}{PART_SEPARATOR}{mark}\n"), mark)
+}
 
 /// The identifiers in Python code, excluding attributes, comments and docstrings. Strings are ignored too, except that `{prefix}` in one
 /// counts as a use of `prefix`.
@@ -73,103 +86,57 @@ fn imported_name(line: &str) -> &str {
     before_first_dot(last_word)
 }
 
-/// The text of each function and constant in the two Python files.
+/// The text of each function and constant in the two Python files. The alias `Client` stands in the head, below the imports.
 fn definitions() -> impl Iterator<Item = &'static str> {
     let files = [FAULTS_PY, HELPERS_PY].into_iter();
-    files.flat_map(|it| it.trim_end().split(PART_SEPARATOR).skip(1))
+    files
+        .flat_map(|it| it.trim_end().split(PART_SEPARATOR).skip(1))
+        .chain(["Client = Any"])
 }
 
 /// Whether the helpers define or import a name, so that a test must not use it for a variable.
 pub fn is_defined(name: &str) -> bool {
-    definitions().any(|it| defined_name(it) == name)
+    name == "SETTINGS"
+        || definitions().any(|it| defined_name(it) == name)
         || HELPERS_PY
             .lines()
             .any(|it| it.contains("import ") && imported_name(it) == name)
 }
 
-fn indentation(line: &str) -> usize {
-    line.len() - line.trim_start().len()
-}
-
-/// Cuts a definition down to what one test needs. The statement below an [`ONLY_WITH`] comment stays if `words` has one of the comment's
-/// words, and is removed otherwise. The comment itself is always removed.
-fn specialised(definition: &str, words: &BTreeSet<String>) -> String {
-    let mut lines = definition.lines().peekable();
-    let mut kept = Vec::new();
-    while let Some(line) = lines.next() {
-        let Some(selectors) = line.trim_start().strip_prefix(ONLY_WITH) else {
-            kept.push(line);
-            continue;
-        };
-        let is_selected = selectors.split(' ').any(|word| words.contains(word));
-        if is_selected {
-            continue;
-        }
-        // Skip the first line of the statement, and then the rest: all that is indented further, and the closing brace of a dict.
-        lines.next();
-        let is_rest_of_statement =
-            |next: &&str| indentation(next) > indentation(line) || next.trim() == "}";
-        while lines.peek().is_some_and(is_rest_of_statement) {
-            lines.next();
-        }
-    }
-    kept.join("\n")
-}
-
-/// Adds to `names` all that their definitions use, and what the definitions of those use, until nothing is new.
-fn add_dependencies(names: &mut BTreeSet<String>, definitions: &[String]) {
-    loop {
-        let count_before = names.len();
-        for definition in definitions {
-            if names.contains(defined_name(definition)) {
-                names.extend(identifiers(definition));
-            }
-        }
-        if names.len() == count_before {
-            return;
-        }
-    }
-}
-
-/// The imports and the definitions that a test needs, directly or through other helpers.
-pub fn imports_and_definitions(test: &str, body: &TestBody) -> (String, String) {
+/// The import lines of a test: those of other modules, and then that of the helpers.
+pub fn imports(test: &str) -> String {
     let mut names = identifiers(test);
-    let words = names.union(&body.words).cloned().collect();
-    let mut definitions = Vec::from_iter(definitions().map(|it| specialised(it, &words)));
-    add_dependencies(&mut names, &definitions);
-    definitions.retain(|definition| names.contains(defined_name(definition)));
-    let filled = Vec::from_iter(definitions.iter().map(|it| with_value(it, &body.constants)));
-    let imports = imports(&names, &definitions.concat());
-    (imports, filled.join(PART_SEPARATOR) + "\n")
+    // pytest looks for a fixture in the file of the test, also if only another fixture needs it.
+    names.insert("prefix".to_owned());
+    if names.contains("other_region_ddb") {
+        names.insert("ddb".to_owned());
+    }
+    let mut own = Vec::from_iter(definitions().map(defined_name));
+    own.retain(|it| names.contains(*it));
+    // Linters want constants first, and then classes.
+    own.sort_by_key(|it| (it.chars().any(char::is_lowercase), *it));
+    let line = format!("from {MODULE} import ({})", own.join(", "));
+    let mut of_helpers = layout::wrapped(&line, layout::TOP_LEVEL);
+    if of_helpers.lines().count() == 1 {
+        of_helpers = of_helpers.replace(['(', ')'], "");
+    }
+    let groups = other_imports(&names, test).into_iter().chain([of_helpers]);
+    Vec::from_iter(groups).join("\n")
 }
 
-/// Gives a constant of the Python files the value that this test needs. `constants` has assignments such as `ITEMS_BEFORE_RESTART = 200`.
-/// If one of them is for the name that `definition` defines, it replaces the assignment there. Any other definition stays as it is.
-fn with_value(definition: &str, constants: &[String]) -> String {
-    let name = defined_name(definition);
-    let Some(assignment) = constants.iter().find(|it| defined_name(it) == name) else {
-        return definition.to_owned();
-    };
-    // Each constant has one line of comment above it.
-    let comment = definition.lines().next().unwrap_or_default();
-    format!("{comment}\n{}", assignment.trim_end())
-}
-
-/// The import lines for `names`, with the blank lines between them. A submodule is imported only if `code` uses it.
-fn imports(names: &BTreeSet<String>, code: &str) -> String {
+/// The import lines of `helpers.py` for `names`, in their groups. A submodule is imported only if `code` uses it.
+fn other_imports(names: &BTreeSet<String>, code: &str) -> Vec<String> {
     let head = HELPERS_PY.split(PART_SEPARATOR).next().unwrap_or_default();
-    let mut text = String::new();
-    for line in head.lines().skip_while(|it| !it.starts_with("import ")) {
-        let is_import = line.contains("import ");
+    let is_used = |line: &&str| {
         // `import urllib.parse` and `import urllib.request` both bind `urllib`, so `names` cannot tell which of them is needed.
         let is_unused_module = line
             .strip_prefix("import ")
             .is_some_and(|module| module.contains('.') && !code.contains(module));
-        let is_used = names.contains(imported_name(line)) && !is_unused_module;
-        if is_used || !is_import {
-            text += line;
-            text.push('\n');
-        }
-    }
-    text
+        let is_import = line.starts_with("import ") || line.starts_with("from ");
+        is_import && names.contains(imported_name(line)) && !is_unused_module
+    };
+    let groups = head
+        .split("\n\n")
+        .map(|group| String::from_iter(group.lines().filter(is_used).map(|it| format!("{it}\n"))));
+    groups.filter(|it| !it.is_empty()).collect()
 }

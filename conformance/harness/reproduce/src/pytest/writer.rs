@@ -18,6 +18,10 @@ use crate::sequence::Sequence;
 use crate::step::{self, Action, Step};
 use crate::timing::PATIENCE_S;
 
+/// The setting by which boto3 returns times as the numbers that the service has sent, and not as `datetime`.
+pub const RAW_TIMES: &str = "raw_times";
+/// The setting by which no poll waits long.
+pub const GIVES_UP_EARLY: &str = "gives_up_early";
 /// The level of indentation inside the test function.
 const BODY_LEVEL: usize = 1;
 
@@ -31,9 +35,8 @@ pub struct TestWriter<'s> {
     pub reads_times: bool,
     /// The errors after which the client repeats a request.
     pub transient_errors: BTreeSet<String>,
-    /// The test file gets a statement of `helpers.py` that is marked `# only with: WORD` only if the test uses that word. These words
-    /// count as used although the test does not contain them.
-    pub words: BTreeSet<String>,
+    /// The settings of the helpers that the test turns on.
+    pub flags: BTreeSet<&'static str>,
     /// The case variables that any step refers to. The others need no assignment.
     used_variables: BTreeSet<String>,
     /// The indentation of the next line.
@@ -51,7 +54,7 @@ impl<'s> TestWriter<'s> {
             names: PythonNames::default(),
             reads_times,
             transient_errors: BTreeSet::new(),
-            words: BTreeSet::new(),
+            flags: BTreeSet::new(),
             used_variables: sequence.iter().flat_map(step::variables).collect(),
             level: BODY_LEVEL,
             text: String::new(),
@@ -63,9 +66,7 @@ impl<'s> TestWriter<'s> {
             }
         }
         if reads_times {
-            // This makes boto3 return times as the numbers that the service has sent, and not as `datetime`. `helpers.py` has the word
-            // in an `# only with:` comment.
-            writer.select_helpers("lookback_times");
+            writer.flags.insert(RAW_TIMES);
         }
         writer
     }
@@ -91,12 +92,7 @@ impl<'s> TestWriter<'s> {
         reply.is_some_and(|it| it.error.as_deref() == Some(error))
     }
 
-    /// Keeps the statements of `helpers.py` that are marked as needed only with this word.
-    pub fn select_helpers(&mut self, word: &str) {
-        self.words.insert(word.to_owned());
-    }
-
-    /// If the failure is a table or job that stays in progress forever, selects the helper code that stops waiting for it early.
+    /// If the failure is a table or job that stays in progress forever, makes the helpers stop waiting for it early.
     /// Otherwise the final check and the clean-up would each wait until their full timeout.
     ///
     /// This has nothing to do with the mark `timing.is_stuck`, which is about the latest restorable time.
@@ -105,8 +101,7 @@ impl<'s> TestWriter<'s> {
             return;
         };
         if stays_in_progress(step, finding) {
-            // `helpers.py` has this word in an `# only with:` comment.
-            self.select_helpers("lookback_stuck");
+            self.flags.insert(GIVES_UP_EARLY);
         }
     }
 
