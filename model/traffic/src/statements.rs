@@ -21,6 +21,22 @@ const FORMS: [Form; 3] = [
 #[rustfmt::skip]
 const SHORT_UPDATE: Form = ("Update", "UPDATE \"", "\" SET x = ? WHERE pk = ? AND sk = ?", &["x", "pk", "sk"]);
 
+/// A further condition of an update or a deletion, which no item meets.
+const FAILING_CONDITION: &str = " AND absent = 1";
+
+/// The same statement, with a condition that fails. `None` for an INSERT, which has no condition.
+pub fn refused(mut statement: Value) -> Option<Value> {
+    let text = statement.get_mut("Statement")?;
+    let with_condition = text.as_str().filter(|it| !it.starts_with("INSERT"))?;
+    *text = format!("{with_condition}{FAILING_CONDITION}").into();
+    Some(statement)
+}
+
+fn is_refused(statement: &Value) -> bool {
+    let text = statement.get("Statement").and_then(Value::as_str);
+    text.is_some_and(|it| it.ends_with(FAILING_CONDITION))
+}
+
 /// The members `Statement` and `Parameters` of a write. `item` is its result, or the key that it deletes.
 pub fn statement(kind: &str, table: &str, item: &Value) -> Option<Value> {
     let (_, start, end, names) = FORMS.iter().find(|it| it.0 == kind)?;
@@ -47,7 +63,10 @@ pub fn without_statements(input: &Value) -> Option<Value> {
         Some(list) => list.as_array()?,
         None => std::slice::from_ref(input),
     };
-    let actions: Option<Vec<_>> = statements.iter().map(action).collect();
+    // A batch goes on without a statement that is refused, whereas that cancels a transaction.
+    let is_batch = input.get("Statements").is_some();
+    let effective = statements.iter().filter(|it| !(is_batch && is_refused(it)));
+    let actions: Option<Vec<_>> = effective.map(action).collect();
     Some(json!({ "TransactItems": actions? }))
 }
 
@@ -76,6 +95,7 @@ fn literals(form: &str, text: &str) -> Option<Vec<Value>> {
 
 fn action(statement: &Value) -> Option<Value> {
     let text = statement.get("Statement")?.as_str()?;
+    let text = text.strip_suffix(FAILING_CONDITION).unwrap_or(text);
     let mut forms = FORMS.iter().chain([&SHORT_UPDATE]);
     forms.find_map(|&(kind, start, end, names)| {
         let rest = text.strip_prefix(start)?;
@@ -86,7 +106,7 @@ fn action(statement: &Value) -> Option<Value> {
         };
         let item = Value::from_iter(names.iter().copied().zip(values));
         let key = json!({ "pk": item.get("pk")?, "sk": item.get("sk")? });
-        let members = match kind {
+        let mut members = match kind {
             "Put" => json!({ "TableName": table, "Item": item }),
             "Delete" => json!({ "TableName": table, "Key": key }),
             _ => {
@@ -101,6 +121,11 @@ fn action(statement: &Value) -> Option<Value> {
                 })
             }
         };
+        if is_refused(statement) {
+            let condition = json!("attribute_exists(absent)");
+            let members = members.as_object_mut()?;
+            members.insert("ConditionExpression".to_owned(), condition);
+        }
         Some(json!({ kind: members }))
     })
 }
@@ -108,6 +133,19 @@ fn action(statement: &Value) -> Option<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_refused_statement_cancels_a_transaction_and_not_a_batch() {
+        let key = json!({ "pk": { "S": "a" }, "sk": { "S": "1" } });
+        let deletion = statement("Delete", "t", &key).unwrap();
+        let both = json!([deletion, refused(deletion.clone()).unwrap()]);
+        let batch = without_statements(&json!({ "Statements": both }));
+        assert_eq!(batch, without_statements(&deletion));
+        let transaction = without_statements(&json!({ "TransactStatements": both })).unwrap();
+        let last = &transaction["TransactItems"][1]["Delete"];
+        assert_eq!(last["ConditionExpression"], "attribute_exists(absent)");
+        assert_eq!(refused(statement("Put", "t", &key).unwrap()), None);
+    }
 
     #[test]
     fn a_statement_with_literals_has_the_effect_of_one_with_parameters() {

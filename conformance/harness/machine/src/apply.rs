@@ -57,6 +57,7 @@ impl Machine {
             Operation::Overlap { operation, .. } => self.clear_way_for(operation),
             Operation::CreateTable { .. }
             | Operation::Configure(..)
+            | Operation::BackUpDuring(..)
             | Operation::Restart(_)
             | Operation::ChangeBackupsBetweenPages
             | Operation::ChangeItemsBetweenPages => self.await_jobs(),
@@ -139,6 +140,7 @@ impl Machine {
             Operation::Overlap { operation, writers } => self.apply(operation, Some(writers)),
 
             Operation::CreateBackup(name) => self.create_backup(name, writers),
+            Operation::BackUpDuring(name, setting) => self.back_up_during(name, setting),
             Operation::DeleteBackup(number) => self.delete_backup(*number),
             Operation::Restore {
                 source,

@@ -52,6 +52,8 @@ pub(crate) enum Operation {
     },
 
     CreateBackup(Name),
+    /// Takes a backup as soon as the service has accepted an UpdateTable, while the table is still changing.
+    BackUpDuring(Name, Setting),
     DeleteBackup(Number),
     /// Starts a restore.
     Restore {

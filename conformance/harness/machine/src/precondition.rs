@@ -31,6 +31,10 @@ pub(crate) fn allows(state: &MachineState, operation: &Operation) -> bool {
         Operation::InvalidWrite(write) => state.is_certain_to_reject(write) && write.has_request(),
         Operation::Race { table, item, .. } => state.key_of_race(table, item).is_some(),
         Operation::Overlap { operation, .. } => allows(state, operation),
+        Operation::BackUpDuring(table, setting) => {
+            allows(state, &Operation::Configure(table, setting.clone()))
+                && allows(state, &Operation::CreateBackup(table))
+        }
 
         Operation::DeleteBackup(number) => state.on_demand_backups().contains(number),
         Operation::Restore { source, name, .. } => {

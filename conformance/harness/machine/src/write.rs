@@ -12,7 +12,7 @@ use crate::operation::Name;
 
 /// The attribute that makes an item large. No update is possible on such an item, which may be at the limit of its size.
 pub(crate) const LARGE: &str = "value";
-/// The attribute that every condition tests. No item has it, so the outcome of a condition does not depend on whether the service has
+/// The attribute that most conditions test. No item has it, so the outcome of a condition does not depend on whether the service has
 /// corrupted the item.
 pub(crate) const ABSENT: &str = "absent";
 /// An attribute that updates name by a placeholder, although it needs none.
@@ -48,17 +48,33 @@ pub(crate) enum Route {
     Legacy,
     /// ExecuteStatement, which writes the attributes `v` and `x` under the key `pk`, `sk`.
     Statement,
+    /// BatchExecuteStatement. If the condition on its last change fails, the others still take effect.
+    StatementBatch,
+    /// ExecuteTransaction.
+    StatementTransaction,
 }
 
 impl Route {
     pub const TRANSACTION: Self = Self::Transaction { has_token: false };
     pub const TRANSACTION_WITH_TOKEN: Self = Self::Transaction { has_token: true };
+
+    pub fn is_partiql(self) -> bool {
+        matches!(
+            self,
+            Self::Statement | Self::StatementBatch | Self::StatementTransaction
+        )
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum WriteCondition {
     Holds,
     Fails,
+    /// It asks whether the key `pk` exists, so a service needs more than the request to decide it.
+    OnKey {
+        wants_item: bool,
+        holds: bool,
+    },
 }
 
 /// What a request does to one item of one table.
@@ -115,7 +131,10 @@ impl ItemWrite {
     }
 
     pub fn fails_its_condition(&self) -> bool {
-        self.condition == Some(WriteCondition::Fails)
+        matches!(
+            self.condition,
+            Some(WriteCondition::Fails | WriteCondition::OnKey { holds: false, .. })
+        )
     }
 }
 

@@ -41,6 +41,10 @@ impl Generator<'_> {
                 _ => {
                     let operand = self.set_operand(placeholders, &path, kind);
                     set.push(format!("{path} = {operand}"));
+                    // A service that stores the value once shows a later change of it in both places.
+                    if matches!(kind, Type::M | Type::L) && !nested && set.len() == 1 {
+                        set.push(format!("twin = {operand}"));
+                    }
                 }
             }
         }

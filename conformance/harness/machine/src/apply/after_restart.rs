@@ -30,6 +30,14 @@ impl Machine {
         self.check_all_settings();
     }
 
+    /// Looks at the oldest export and at the latest imports, whose ids a new one may have taken.
+    pub fn check_old_jobs(&mut self) {
+        if !self.state.exports.is_empty() && self.state.is_export_still_described(0) {
+            self.read_export(0);
+        }
+        self.check_latest_imports();
+    }
+
     fn check_latest_deleted_table(&mut self) {
         let tables = self.state.tables.iter();
         let deleted = tables.filter(|table| !self.state.has_table(table.name));

@@ -4,10 +4,10 @@
 //! by what a correct service may need for a step. The time-out of the step itself may be longer, because slow is not wrong.
 
 use lookback_cases::case::Expectation;
-use lookback_cases::program::Call;
+use lookback_cases::program::{Action, Call};
 use serde_json::{Value, json};
 
-use crate::operation::{Name, Number, Writers};
+use crate::operation::{Name, Number, Setting, Writers};
 use crate::state::backups::{Backup, BackupKind};
 use crate::state::jobs::StartedJob;
 use crate::step::{body, call, variable, variable_name};
@@ -78,6 +78,26 @@ impl Machine {
         self.send_with_writers(request, writers);
         self.state.may_take(CHANGE_S_MAX);
         self.state.jobs.push(StartedJob::Backup(number));
+    }
+
+    /// Changes a setting, and requests a backup before the polls that wait for the change. That backup may have either definition.
+    pub fn back_up_during(&mut self, name: Name, setting: &Setting) {
+        let first_poll = self.program.steps.len() + 1;
+        let before = self.state.now;
+        self.configure(name, setting, None);
+        self.create_backup(name, None);
+        let backup = self.state.backups.last_mut().known("the new backup");
+        backup.shape = backup.shape.keys_only();
+        backup.created.s_min = before.s_min;
+
+        let origin = self.origins.pop().known("the label of a request");
+        let Some(Action::Call(request)) = self.program.steps.pop() else {
+            unreachable!("CreateBackup is the last step");
+        };
+        // One record alone shows that DynamoDB accepts it (BACKUP-CREATE-012), so a service may call the table busy.
+        let request = request.retried(&BUSY_ERRORS, BUSY_S_MAX);
+        self.origins.insert(first_poll, origin);
+        self.program.steps.insert(first_poll, Action::Call(request));
     }
 
     /// Labels the next steps with the path of a backup, and with the clause by which it has to be there with its items.

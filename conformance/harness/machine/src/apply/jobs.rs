@@ -2,13 +2,15 @@
 //!
 //! A job stays in `state.jobs` until an operation calls `await_jobs`. Until then, it runs concurrently with later writes and jobs.
 
+use serde_json::json;
+
 use crate::contents::TableContents;
 use crate::operation::{Name, Number};
 use crate::state::jobs::{NewTable, StartedJob};
 use crate::state::tables::Shape;
-use crate::step::full_name;
-use crate::time::JOB_S_MAX;
-use crate::{Machine, Origin};
+use crate::step::{body, call_on_table, full_name};
+use crate::time::{JOB_S_MAX, POLL_S_MAX};
+use crate::{Api, Machine, Origin};
 
 impl Machine {
     /// Chooses the target table's name for the next restore or import. If a running job creates a table of that name, waits for it: that
@@ -85,11 +87,25 @@ impl Machine {
         }
     }
 
+    /// Waits until no index of a copy is changing. The program cannot read those that it does not know, but all have to become usable.
+    fn await_unknown_indexes(&mut self, copy: &str) {
+        let is_changing = json!({ "IndexStatus": { "$regex": "ING$" } });
+        let indexes =
+            json!({ "GlobalSecondaryIndexes": { "$not": { "$contains": [is_changing] } } });
+        let clause = std::mem::replace(&mut self.origin.clause, "RESTORE-032");
+        let describe = call_on_table(Api::DescribeTable, copy);
+        self.send(describe.until(body(json!({ "Table": indexes })), POLL_S_MAX));
+        self.origin.clause = clause;
+    }
+
     /// Waits for a new table and compares its items. If it has a `name`, adds it to the state for later operations. Otherwise it exists
     /// only for this comparison.
     fn await_and_compare_table(&mut self, table: NewTable, contents: TableContents) {
         let definition = &table.shape.definition;
         self.await_table(&table.full_name, "ACTIVE", JOB_S_MAX);
+        if self.is_ordinary() && !table.shape.is_complete {
+            self.await_unknown_indexes(&table.full_name);
+        }
         self.read_unwritten_table(&table.full_name, definition, &contents);
         if let Some(name) = table.name {
             self.add_table(name, table.shape, contents);

@@ -13,7 +13,7 @@ use crate::canonical::{KeyId, key_id};
 use crate::operation::{Name, Writers};
 use crate::state::tokens::SentKind;
 use crate::step::{body, full_name, get_item, variable, variable_name};
-use crate::write::{AttributeEdit, ItemAction, ItemWrite, RACED, Route};
+use crate::write::{AttributeEdit, ItemAction, ItemWrite, RACED, Route, WriteCondition};
 use crate::{Item, Known, Machine};
 
 /// How long the runner repeats a batch that leaves writes unprocessed.
@@ -44,8 +44,46 @@ impl Machine {
         if write.route == Route::TRANSACTION_WITH_TOKEN {
             let token = self.new_token();
             self.write_with_token(write, token);
+        } else if write.route == Route::StatementBatch && write.fails_its_condition() {
+            self.send_batch_with_refusal(write);
         } else {
+            let write = &self.with_condition_on_key(write);
             self.send_write(write, self.request_of(write, None), WriteEffect::Certain);
+        }
+    }
+
+    /// Only the last statement is refused, which the response says beside the others.
+    fn send_batch_with_refusal(&mut self, write: &ItemWrite) {
+        let mut effective = write.clone();
+        effective.changes.pop();
+        effective.condition = None;
+        let any_error = json!({ "Error": { "$any": true } });
+        let mut responses = vec![json!({ "$not": any_error }); effective.changes.len()];
+        responses.push(any_error);
+        let expected = body(json!({ "Responses": responses }));
+        let request = self.request_of(write, None).expect(expected);
+        self.send_write(&effective, request, WriteEffect::Certain);
+    }
+
+    /// Puts every other condition on the key, where that is certain to have the same outcome, also if the request is sent twice.
+    fn with_condition_on_key(&self, write: &ItemWrite) -> ItemWrite {
+        let on_key = || {
+            let change = write.changes.last().filter(|_| !write.route.is_partiql())?;
+            let table = self.state.table(change.table)?;
+            let key = table.definition().key(change.action.item())?;
+            let versions = table.history.latest(&key);
+            let has_item = versions.iter().all(Option::is_some);
+            let is_certain = has_item || versions.iter().all(Option::is_none);
+            let holds = !write.fails_its_condition();
+            let keeps_item = has_item && !matches!(change.action, ItemAction::Delete(_));
+            let is_turn = self.program.steps.len().is_multiple_of(2);
+            let is_usable = is_certain && key.contains_key("pk") && (keeps_item || !holds);
+            let wants_item = has_item == holds;
+            (is_turn && is_usable).then_some(WriteCondition::OnKey { wants_item, holds })
+        };
+        ItemWrite {
+            condition: write.condition.map(|it| on_key().unwrap_or(it)),
+            ..write.clone()
         }
     }
 

@@ -183,6 +183,10 @@ impl Draw {
         }
         if goal.has_restart() {
             self.machine.check_after_restart();
+            if !goal.must_be_last() {
+                self.make_one_more_of_each();
+                self.machine.check_old_jobs();
+            }
         }
         self.machine.check_changed_settings();
         self.machine.check_live_tables();

@@ -35,7 +35,7 @@ impl MachineState {
         for old in table.history.latest(&key) {
             // In PartiQL, INSERT needs a free key, and the other statements need an item.
             let is_valid_statement = if is_put { old.is_none() } else { old.is_some() };
-            if route == Route::Statement && !is_valid_statement {
+            if route.is_partiql() && !is_valid_statement {
                 return None;
             }
             let new = action.result(old.as_deref()).ok()?;

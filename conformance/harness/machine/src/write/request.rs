@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use lookback_cases::program::Call;
-use lookback_traffic::statements::statement;
+use lookback_traffic::statements::{refused, statement};
 use serde_json::{Map, Value, json};
 
 use super::{
@@ -30,12 +30,35 @@ impl ItemWrite {
         match self.route {
             Route::Single => self.single_request(first, names),
             Route::Transaction { .. } => Some(self.transaction(names, token)),
+            Route::Statement | Route::StatementBatch | Route::StatementTransaction => {
+                self.statements(names)
+            }
             // Programs send no condition on the remaining routes.
             _ if self.condition.is_some() => None,
             Route::Batch => Some(self.batch(names)),
             Route::Legacy => legacy_update(first, names),
-            Route::Statement => execute_statement(first, names),
         }
+    }
+
+    fn statements(&self, names: TableNames<'_>) -> Option<Call> {
+        let statements = self.changes.iter().map(|it| statement_of(it, names));
+        let mut statements = statements.collect::<Option<Vec<Value>>>()?;
+        if self.fails_its_condition() {
+            let last = statements.pop()?;
+            statements.push(refused(last)?);
+        } else if self.condition.is_some() {
+            return None;
+        }
+        Some(match self.route {
+            Route::StatementBatch => {
+                call_by_name("BatchExecuteStatement", json!({ "Statements": statements }))
+            }
+            Route::StatementTransaction => {
+                let input = json!({ "TransactStatements": statements });
+                call_by_name("ExecuteTransaction", input)
+            }
+            _ => call_by_name("ExecuteStatement", statements.into_iter().next()?),
+        })
     }
 
     fn single_request(&self, change: &ItemChange, names: TableNames<'_>) -> Option<Call> {
@@ -96,7 +119,7 @@ fn legacy_update(change: &ItemChange, names: TableNames<'_>) -> Option<Call> {
     Some(call(Api::UpdateItem, input))
 }
 
-fn execute_statement(change: &ItemChange, names: TableNames<'_>) -> Option<Call> {
+fn statement_of(change: &ItemChange, names: TableNames<'_>) -> Option<Value> {
     let action = &change.action;
     // A statement is written from the attributes that it sets, or from the key that it deletes.
     let result_on_empty_table = action.result(None).ok()?;
@@ -104,8 +127,7 @@ fn execute_statement(change: &ItemChange, names: TableNames<'_>) -> Option<Call>
         Some(item) => item,
         None => action.item().clone(),
     };
-    let input = statement(action.name(), &names(change.table), &item.into())?;
-    Some(call_by_name("ExecuteStatement", input))
+    statement(action.name(), &names(change.table), &item.into())
 }
 
 impl ItemChange {
@@ -124,6 +146,10 @@ impl WriteCondition {
         match self {
             Self::Holds => format!("attribute_not_exists({ABSENT})"),
             Self::Fails => format!("attribute_exists({ABSENT})"),
+            Self::OnKey { wants_item, .. } => match wants_item {
+                true => "attribute_exists(pk)".to_owned(),
+                false => "attribute_not_exists(pk)".to_owned(),
+            },
         }
     }
 }
@@ -161,11 +187,16 @@ fn update_input(key: &Item, edits: &BTreeMap<&'static str, AttributeEdit>) -> Va
             operand = format!(":{alias}");
             names.insert(path.clone(), json!(name));
         }
+        if let Some(value) = edit.operand() {
+            // Two attributes that get the same map share its placeholder, and a service may then store that only once.
+            let is_same_map = |(_, it): &(&String, &Value)| **it == value && it.get("M").is_some();
+            match values.iter().find(is_same_map) {
+                Some((shared, _)) => operand.clone_from(shared),
+                None => drop(values.insert(operand.clone(), value)),
+            }
+        }
         let section = by_keyword.entry(edit.keyword()).or_default();
         section.push(edit.expression(&path, &operand));
-        if let Some(value) = edit.operand() {
-            values.insert(operand, value);
-        }
     }
     // Reverse alphabetical order gives the conventional order of sections, which begins with SET and REMOVE.
     let sections: Vec<String> = by_keyword

@@ -6,10 +6,13 @@
 use lookback_cases::case::fault::Fault;
 
 use crate::Api;
+use crate::definition::Definition;
 use crate::draw::Draw;
 use crate::operation::Operation::{self, Await, Repeat};
-use crate::operation::{Name, RestartOperation};
+use crate::operation::{Export, ExportScope, Name, RestartOperation, RestoreSource};
 use crate::random::Random;
+use crate::sample::KEYS;
+use crate::time::BAND_S;
 
 /// How many settings of a table are changed before a restart.
 const CHANGE_COUNT: usize = 6;
@@ -44,6 +47,38 @@ impl Draw {
                 self.change_recovery_period(table);
                 self.restart_soon(fault);
             }
+        }
+    }
+
+    /// Makes one more of each thing that the service had before a restart, and restores its oldest backup. A service that counts its
+    /// things anew gives a new one the id, or the file, of an old one.
+    pub(super) fn make_one_more_of_each(&mut self) {
+        let Some(&table) = self.state().table_names().first() else {
+            return;
+        };
+        let oldest_backup = self.state().existing_backups().first().copied();
+        let has_exports = !self.state().exports.is_empty();
+        if oldest_backup.is_some() || has_exports {
+            // The new thing has to differ from the old one.
+            self.send_batch(table);
+            self.apply_uncounted(&Operation::Wait(BAND_S));
+        }
+        let export = Operation::Export(Export::plain(table, ExportScope::Present));
+        let backup = oldest_backup.map(|_| Operation::CreateBackup(table));
+        for operation in backup.into_iter().chain(has_exports.then_some(export)) {
+            self.apply_uncounted(&operation);
+        }
+        if !self.state().described_imports().is_empty() {
+            self.start_import(None);
+        }
+        if let Some(name) = self.free_name(None) {
+            self.apply_uncounted(&Operation::create_table(name, Definition::of(&KEYS)));
+            self.apply_uncounted(&Operation::CheckTable(name));
+            self.apply_uncounted(&Operation::DeleteTable(name));
+        }
+        let restore = oldest_backup.map(|it| Operation::restore(RestoreSource::Backup(it)));
+        for operation in restore.into_iter().chain([Await]) {
+            self.apply_uncounted(&operation);
         }
     }
 

@@ -60,7 +60,7 @@ const fn quick(event: Event) -> Event {
 }
 
 #[rustfmt::skip]
-pub(super) const EVENTS: [Event; 44] = [
+pub(super) const EVENTS: [Event; 46] = [
     // Settings of the table.
     with(Feature::Streams, Draw::toggle_stream),
     with(Feature::IndexChanges, Draw::add_global_index),
@@ -93,6 +93,8 @@ pub(super) const EVENTS: [Event; 44] = [
     with(Feature::Backups, |draw, table| draw.delete_backup_at(table, Place::Oldest)),
     with(Feature::Backups, |draw, table| draw.delete_backup_at(table, Place::Middle)),
     with(Feature::Backups, |draw, table| draw.delete_backup_at(table, Place::Newest)),
+    with(Feature::IndexChanges, Draw::back_up_while_indexes_change),
+    with(Feature::Streams, Draw::back_up_while_stream_changes),
     always(Draw::run_jobs_of_two_tables),
     always(Draw::run_jobs_twice),
     always(Draw::write_during_jobs),
@@ -201,7 +203,7 @@ impl Draw {
     }
 
     /// The table, or its neighbour if the indexes and the capacity of the table are not known well enough to change them.
-    fn reshapable(&self, table: Name) -> Name {
+    pub(super) fn reshapable(&self, table: Name) -> Name {
         let is_known = self
             .state()
             .table(table)

@@ -1,10 +1,15 @@
-//! The events in which backups, restores and exports overlap with each other, or with writes.
+//! The events in which backups, restores and exports overlap with each other, with writes, or with a change of their table.
 
 use super::captures::Capture;
 use crate::Feature;
+use crate::definition::GLOBAL_INDEXES;
 use crate::draw::Draw;
-use crate::operation::Operation::{Await, CreateBackup, SaveInstant, Wait};
-use crate::operation::{ExportScope, Name};
+use crate::draw::settings::STREAM_VIEWS;
+use crate::operation::Operation::{
+    Await, BackUpDuring, CreateBackup, DeleteBackup, SaveInstant, Wait,
+};
+use crate::operation::{ExportScope, Name, Setting};
+use crate::random::Random;
 use crate::time::BAND_S;
 
 impl Draw {
@@ -43,6 +48,40 @@ impl Draw {
             self.apply(job);
         }
         self.apply(Await);
+    }
+
+    /// Takes one backup while an index is created, and one while it is deleted.
+    pub(super) fn back_up_while_indexes_change(&mut self, table: Name) {
+        let table = self.reshapable(table);
+        let name = self.rng.one_of(&GLOBAL_INDEXES);
+        let Some(definition) = self.state().table(table).map(|it| it.definition().clone()) else {
+            return;
+        };
+        for _ in 0..2 {
+            let setting = Setting::ToggleIndex {
+                index: self.global_index(name, &definition),
+                defines_only_own_keys: false,
+            };
+            self.recover_backup_during(table, setting);
+        }
+    }
+
+    pub(super) fn back_up_while_stream_changes(&mut self, table: Name) {
+        let view = self.rng.one_of(&STREAM_VIEWS);
+        self.recover_backup_during(table, Setting::ToggleStream(view));
+    }
+
+    /// Its definition is not known, so no later event may build on such a backup, and it is deleted.
+    fn recover_backup_during(&mut self, table: Name, setting: Setting) {
+        let number = self.state().backups.len();
+        if self.has(Feature::Backups)
+            && self.try_apply(Wait(BAND_S))
+            && self.try_apply(BackUpDuring(table, setting))
+        {
+            self.apply(Wait(BAND_S));
+            self.restore_backups([number]);
+            self.apply(DeleteBackup(number));
+        }
     }
 
     /// Backs up both tables at one instant, with no write in the minute on either side.

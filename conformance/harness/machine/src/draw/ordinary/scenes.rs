@@ -41,8 +41,8 @@ const VERSION_COUNT: usize = 270;
 const VERSIONED_ITEM_COUNT: u64 = 8;
 /// An odd interval is unlikely to coincide with that of a store's own snapshots.
 const CAPTURED_VERSION_INTERVAL: usize = 67;
-/// A heavy history has so many versions of an item of this size, which make over 10 MB.
-const HEAVY_VERSION_COUNT: usize = 29;
+/// A heavy history has so many versions of an item of this size, which make over 32 MiB.
+const HEAVY_VERSION_COUNT: usize = 92;
 const HEAVY_TEXT_BYTES: usize = 370_000;
 /// One in so many of many items has attributes that the others lack.
 const ODD_ITEM_INTERVAL: usize = 53;

@@ -3,6 +3,8 @@
 //! A service often handles one kind apart from the others, and a later write of another kind would hide what it has missed. So a kind
 //! comes alone, and never touches the first keys of a table, whose items stay as old as the table.
 
+use serde_json::json;
+
 use crate::attribute::{Scalar, numbered_key, with_attributes};
 use crate::canonical::key_id;
 use crate::draw::large::large_text;
@@ -14,10 +16,10 @@ use crate::{Feature, Item};
 
 use Change::{
     Add, Delete, EditList, EditMap, EditSet, Enlarge, Insert, Remove, Replace, Revert, SameSize,
-    Set, Upsert,
+    Set, Share, Upsert,
 };
 use Manner::{AcrossTables, ByArn, Conditional, OnOneKey, Plain, Rejected, Repeated};
-use Route::{Batch, Legacy, Single, Statement};
+use Route::{Batch, Legacy, Single, Statement, StatementBatch, StatementTransaction};
 
 /// How many keys of a pool keep their first items.
 const SETTLED_KEY_COUNT: usize = 2;
@@ -45,6 +47,8 @@ enum Change {
     EditSet,
     EditList,
     EditMap,
+    /// An update that gives one map to two attributes.
+    Share,
     Delete,
 }
 
@@ -69,7 +73,7 @@ pub(super) struct WriteKind(Route, Manner, &'static [Change]);
 
 const TRANSACTION: Route = Route::TRANSACTION;
 
-pub(super) const WRITE_KINDS: [WriteKind; 38] = [
+pub(super) const WRITE_KINDS: [WriteKind; 44] = [
     WriteKind(Single, Plain, &[Insert]),
     WriteKind(Single, Plain, &[Replace]),
     WriteKind(Single, Plain, &[SameSize]),
@@ -89,11 +93,17 @@ pub(super) const WRITE_KINDS: [WriteKind; 38] = [
     WriteKind(Single, OnOneKey, &[Insert, Set, Add]),
     WriteKind(Single, OnOneKey, &[Replace, Revert]),
     WriteKind(Single, OnOneKey, &[Set, Delete]),
+    WriteKind(Single, OnOneKey, &[Share, EditMap]),
     WriteKind(Single, ByArn, &[Insert, Set, Delete]),
     WriteKind(Single, Conditional, &[Replace, Add, Delete]),
     WriteKind(Single, Rejected, &[Replace, Set, Delete]),
     WriteKind(Legacy, Plain, &[Set]),
     WriteKind(Statement, Plain, &[Insert, Set, Delete]),
+    WriteKind(Statement, Rejected, &[Set]),
+    WriteKind(StatementBatch, Plain, &[Insert, Set, Delete]),
+    WriteKind(StatementBatch, Rejected, &[Insert, Delete, Set]),
+    WriteKind(StatementTransaction, Plain, &[Insert, Set, Delete]),
+    WriteKind(StatementTransaction, Rejected, &[Insert, Delete, Set]),
     WriteKind(Batch, Plain, &[Insert, Insert]),
     WriteKind(Batch, Plain, &[Replace, SameSize]),
     WriteKind(Batch, Plain, &[Delete, Delete]),
@@ -117,7 +127,7 @@ impl WriteKind {
             Route::Transaction { has_token: true } => vec![Feature::Transactions, Feature::Tokens],
             Route::Transaction { has_token: false } => vec![Feature::Transactions],
             Legacy => vec![Feature::LegacyUpdates],
-            Statement => vec![Feature::Statements],
+            Statement | StatementBatch | StatementTransaction => vec![Feature::Statements],
             Single | Batch => Vec::new(),
         };
         features.extend((manner == ByArn).then_some(Feature::Arns));
@@ -149,7 +159,9 @@ impl Draw {
             return self.change_one_key(table, changes);
         }
         let mut item_changes = self.changes_of_distinct_keys(table, route, changes);
-        if item_changes.is_empty() {
+        // A statement is refused by a further condition, which only an update is certain to have.
+        let lacks_update = route.is_partiql() && item_changes.len() < changes.len();
+        if item_changes.is_empty() || (manner == Rejected && lacks_update) {
             return false;
         }
         if manner == AcrossTables
@@ -159,8 +171,8 @@ impl Draw {
             item_changes = self.rng.shuffled(item_changes);
         }
         let per_request = match route {
-            Batch | Route::Transaction { .. } => item_changes.len(),
             Single | Legacy | Statement => 1,
+            _ => item_changes.len(),
         };
         for request_changes in item_changes.chunks(per_request) {
             self.apply(Operation::Write(ItemWrite {
@@ -324,8 +336,8 @@ impl Draw {
         key: &Item,
     ) -> Option<ItemAction> {
         let action = match route {
-            Statement if !self.can_send_statement(key) => return None,
-            Statement | Legacy => self.action_on_two_scalars(change, key),
+            _ if route.is_partiql() && !self.can_send_statement(key) => return None,
+            _ if route.is_partiql() || route == Legacy => self.action_on_two_scalars(change, key),
             _ => self.action_of(table, change, key)?,
         };
         let result = self.state().predict_change(route, table, &action)?;
@@ -374,6 +386,11 @@ impl Draw {
                 update("l", self.rng.one_of(&edits))
             }
             EditMap => update("m", AttributeEdit::SetEntry(self.any_flat_value())),
+            Share => {
+                let map = json!({ "M": { "first": self.small_number() } });
+                let edits = ["m", name].map(|it| (it, AttributeEdit::Set(map.clone())));
+                ItemAction::update(key.clone(), edits)
+            }
             Delete => ItemAction::Delete(key.clone()),
         })
     }
