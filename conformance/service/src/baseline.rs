@@ -20,8 +20,32 @@ pub struct BaselineArgs {
     pub baseline_endpoint: Option<String>,
 }
 
+/// What reports call the two builds.
+#[derive(Clone, Debug, Default, Args)]
+pub struct BuildNames {
+    /// What reports call the baseline, such as "moto 5.2.6" or a commit [default: its program or its URL]
+    #[arg(long, value_name = "TEXT", requires = "baseline_build")]
+    pub baseline_name: Option<String>,
+    /// What reports call the build that is compared with the baseline [default: its program or its URL]
+    #[arg(long, value_name = "TEXT", requires = "baseline_build")]
+    pub change_name: Option<String>,
+}
+
+impl BuildNames {
+    /// The names of the baseline and of the change, which `start_cmd` starts or which listens `at` an endpoint.
+    pub fn of(&self, baseline: &BaselineArgs, start_cmd: Option<&String>, at: &At) -> [String; 2] {
+        let change = start_cmd.or(at.endpoint.as_ref());
+        let change = change.map(|it| lookback_command::service_name(it));
+        [
+            self.baseline_name.clone().or(baseline.name()),
+            self.change_name.clone().or(change),
+        ]
+        .map(Option::unwrap_or_default)
+    }
+}
+
 impl BaselineArgs {
-    /// What reports call the baseline, if there is one: its program or its URL.
+    /// The program or the URL of the baseline, if there is one.
     pub fn name(&self) -> Option<String> {
         self.value().map(lookback_command::service_name)
     }

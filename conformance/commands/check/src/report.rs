@@ -257,6 +257,7 @@ fn case_report(
         expected: expected.map(str::to_owned),
         repeat: format!("{repeat_command} --case {}", run.id),
         changes,
+        shrunk: None,
         dimension: case.dimension(),
         result: run,
     })

@@ -42,8 +42,6 @@ pub use shrink::Saved;
 pub struct Builds<'a> {
     pub(crate) change: &'a Build,
     baseline: &'a Build,
-    /// The lowest severity that counts.
-    tier: Tier,
     plan: &'a ItemSettings,
     control: &'a CampaignControl,
     driver: Driver<'static, SampleResult>,
@@ -99,11 +97,12 @@ impl State {
 }
 
 impl<'a> Builds<'a> {
-    /// Only defects of `tier` or a more severe one count. `plan` is that of the item programs.
+    /// Only defects of `tier` or a more severe one count, and of those only the harmful ones unless the run `is_strict`. `plan` is that of the item programs.
     pub fn new(
         change: &'a Build,
         baseline: &'a Build,
         tier: Tier,
+        is_strict: bool,
         plan: &'a ItemSettings,
         control: &'a CampaignControl,
     ) -> Self {
@@ -116,12 +115,15 @@ impl<'a> Builds<'a> {
             tier,
             accepted: BTreeSet::new(),
             name_of: &findings::name_of,
+            does_harm: match is_strict {
+                true => &|_, _| true,
+                false => &findings::does_harm,
+            },
             listing,
         };
         Self {
             change,
             baseline,
-            tier,
             plan,
             control,
             driver: Driver::new(rules),

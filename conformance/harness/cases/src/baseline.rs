@@ -3,8 +3,10 @@
 //! [`CheckedRun`] turns the [trail](crate::verdict::Trail) and the findings of a run into [`CheckResults`], which say what is worse.
 
 pub mod cause;
+pub mod harm;
 mod jobs;
 mod places;
+mod responses;
 mod results;
 
 use std::collections::BTreeMap;
@@ -28,6 +30,8 @@ pub struct RunDefect {
     pub finding: Arc<Finding>,
     /// Its position among the parts of that finding, if it is one of them.
     part: Option<usize>,
+    /// That of the finding, or a more severe one if its step has lost data or kept a job from returning any.
+    tier: Tier,
 }
 
 impl RunDefect {
@@ -98,7 +102,11 @@ fn add_finding(
         Vec::new(),
         BaselineRow::Field,
         tier,
-        RunDefect { finding, part },
+        RunDefect {
+            finding,
+            part,
+            tier,
+        },
     );
 }
 

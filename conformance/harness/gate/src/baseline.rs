@@ -5,6 +5,7 @@
 
 mod incidents;
 mod page;
+mod promises;
 pub mod table;
 mod text;
 mod trial;
@@ -12,7 +13,7 @@ mod turns;
 
 use std::path::PathBuf;
 
-use lookback_command::{CommandError, print_verbatim};
+use lookback_command::{CommandError, counted, print_verbatim};
 use lookback_reporting::junit::{self, Status, Test};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -21,6 +22,7 @@ use crate::evidence::Evidence;
 use crate::outcome::{FAILED, NOT_JUDGED};
 use crate::{actions, files};
 pub use incidents::after_trial;
+pub use promises::{ComparedPromise, PromiseCell};
 pub use trial::{Charge, Scope, Trial, Turn};
 pub use turns::Badness;
 
@@ -40,6 +42,8 @@ pub enum BaselineStanding {
     Undecided,
     /// It is worse, and `--accept` lets it pass.
     Accepted,
+    /// It is worse, but does no harm, so it fails only with `--strict`.
+    Note,
     /// The baseline would be worse than the change.
     Better,
     /// Both builds get it wrong. The change does so in other places, but in no more.
@@ -58,6 +62,7 @@ impl BaselineStanding {
             Self::Worse => "got worse",
             Self::Undecided => "not judged",
             Self::Accepted => "accepted",
+            Self::Note => "note",
             Self::Better => "got better",
             Self::Different => "wrong in both",
             Self::Unsteady => "unsteady",
@@ -129,7 +134,7 @@ impl Entry {
     }
 }
 
-/// A row of the table of paths or of promises, as each build has it.
+/// A row of the table of paths, as each build has it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ChangedRow {
     pub path: String,
@@ -141,7 +146,7 @@ pub struct ChangedRow {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "BaselineComparison")]
 pub struct Comparison {
-    /// The command or the URL of the baseline.
+    /// The name that the user has given the baseline, or else its program or its URL.
     pub baseline: String,
     pub change: String,
     /// How much was compared, such as `212 cases in 61 s`.
@@ -150,12 +155,15 @@ pub struct Comparison {
     pub entries: Vec<Entry>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changed_rows: Vec<ChangedRow>,
-    /// With `--profile promises`: the row of each promise on both builds.
+    /// Each promise on both builds, if the run has tried them all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub promises: Vec<ChangedRow>,
+    pub promises: Vec<ComparedPromise>,
     /// Whether the command does not look for what got better.
     #[serde(skip)]
     pub is_one_sided: bool,
+    /// Whether the terminal tells the notes in full, and lists every other entry.
+    #[serde(skip)]
+    pub is_verbose: bool,
     /// See [`Self::resting_on`].
     #[serde(skip, default = "evidence_of_stored")]
     pub evidence: Evidence,
@@ -230,6 +238,7 @@ impl Comparison {
     /// The other entries, by standing.
     fn passing(&self) -> impl Iterator<Item = (BaselineStanding, Vec<&Entry>)> {
         [
+            BaselineStanding::Note,
             BaselineStanding::Better,
             BaselineStanding::Different,
             BaselineStanding::Unsteady,
@@ -266,6 +275,9 @@ impl Comparison {
             if count(standing) > 0 {
                 text += &format!("; {} {}", count(standing), standing.label());
             }
+        }
+        if let count @ 1.. = count(BaselineStanding::Note) {
+            text += &format!("; {}", counted(count, "note"));
         }
         if let count @ 1.. = self.grave().count() {
             text += &format!("; {count} newly visible with wrong data or a crash");

@@ -8,6 +8,7 @@
 
 mod attributes;
 mod calls;
+mod expiry;
 mod expressions;
 mod faults;
 mod guesses;
@@ -67,7 +68,7 @@ pub enum Pass {
 }
 
 /// All passes in order. Those that make a candidate faster to run come first.
-pub const PASSES: [Pass; 30] = [
+pub const PASSES: [Pass; 31] = [
     Pass::Chunks(faults::without_faults),
     Pass::Chunks(calls::without_overlap),
     Pass::Each(slice::sliced),
@@ -80,6 +81,7 @@ pub const PASSES: [Pass; 30] = [
     Pass::Each(faults::shorter_jobs),
     Pass::Chunks(faults::milder_faults),
     Pass::Each(calls::without_branches),
+    Pass::Each(expiry::deletions),
     Pass::Chunks(waits::polling_for_lag),
     Pass::Each(waits::all_cut_to_margins),
     Pass::Chunks(tables::without_indexes),

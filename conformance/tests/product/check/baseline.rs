@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use crate::hooks::proxy::{self, Incoming};
 use crate::program::{CommandOutput, program, run_to_end};
 
+mod notes;
 mod repairs_and_wrecks;
 mod table;
 

@@ -9,20 +9,23 @@ use serde_json::{Value, json};
 use crate::hooks::modified_backend::{Call, ModifiedBackend, response};
 use crate::program::{program, run_to_end};
 
-struct Checked {
-    status: Option<i32>,
-    text: String,
-    report: Value,
+pub struct Checked {
+    pub status: Option<i32>,
+    pub text: String,
+    pub report: Value,
 }
 
 impl Checked {
-    fn row(&self, id: &str) -> &Value {
+    pub fn row(&self, id: &str) -> &Value {
         let mut rows = self.report["promises"].as_array().unwrap().iter();
         rows.find(|it| it["id"] == id).unwrap()
     }
 }
 
-async fn check(hook: impl FnMut(Call<'_>) -> Answer + Send + 'static, options: &str) -> Checked {
+pub async fn check(
+    hook: impl FnMut(Call<'_>) -> Answer + Send + 'static,
+    options: &str,
+) -> Checked {
     let backend = ModifiedBackend::new(Service::new(Settings::default()), hook);
     let server = Server::start_with(Config::default(), Box::new(backend));
     let server = server.await.unwrap();
@@ -75,6 +78,7 @@ async fn a_defect_that_no_case_shows_breaks_its_row_and_names_its_trigger() {
     let selector = format!("--case {}", row["case"].as_str().unwrap());
     let again = check(without_history_of_copies(), &selector).await;
     assert_eq!(again.status, Some(1), "{}", again.text);
+    assert!(again.text.contains(", shrunk to "), "{}", again.text);
     let repaired = check(|call| call.forward(), &selector).await;
     assert_eq!(repaired.status, Some(0), "{}", repaired.text);
 }

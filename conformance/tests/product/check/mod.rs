@@ -5,6 +5,7 @@ mod case_folders;
 mod faulty_cases;
 mod flaky_cases;
 mod generated;
+mod guilty_row;
 mod no_tables;
 mod path;
 mod promises;

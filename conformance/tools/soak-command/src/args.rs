@@ -6,7 +6,7 @@ use clap::Args;
 use clap::builder::ArgPredicate::IsPresent;
 use lookback_reference_server::ChoiceMode;
 use lookback_service::aws::args::{AwsArgs, BudgetArgs};
-use lookback_service::baseline::BaselineArgs;
+use lookback_service::baseline::{BaselineArgs, BuildNames};
 use lookback_service::connection::At;
 use lookback_service::values::start_command;
 
@@ -52,6 +52,9 @@ pub struct SoakArgs {
     pub start_cmd: Option<String>,
     #[command(flatten)]
     pub(crate) baseline: BaselineArgs,
+    /// What reports call the two builds
+    #[command(flatten)]
+    pub(crate) names: BuildNames,
     #[command(flatten)]
     pub aws: AwsArgs,
     #[command(flatten)]

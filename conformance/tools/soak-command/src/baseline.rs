@@ -178,12 +178,13 @@ pub async fn run(
     }
     evidence.add_incidents(suspects.incidents(log.incidents(), &baseline_log.incidents()));
     let took_s = begun.elapsed().as_secs_f64();
-    let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
+    let [baseline, change] = args
+        .names
+        .of(&args.baseline, args.start_cmd.as_ref(), &args.at);
     let comparison = Comparison {
-        baseline: args.baseline.name().unwrap_or_default(),
-        change: change
-            .map(|it| lookback_command::service_name(it))
-            .unwrap_or_default(),
+        baseline,
+        change,
+        is_verbose: args.verbose,
         extent: format!("{}; seed {seed}, {took_s:.0} s", suspects.extent()),
         entries,
         ..Comparison::default()

@@ -7,7 +7,7 @@ use clap::{ArgGroup, Args};
 use lookback_cases::finding::{RecoveryPath, Tier};
 use lookback_reference_server::ChoiceMode;
 use lookback_service::aws::args::{AwsArgs, BudgetArgs};
-use lookback_service::baseline::BaselineArgs;
+use lookback_service::baseline::{BaselineArgs, BuildNames};
 use lookback_service::connection::At;
 use lookback_service::values::{Seconds, seconds, start_command};
 
@@ -64,7 +64,6 @@ const NO_SERVICE: [&str; 3] = ["replay", "in_process", "choices"];
 #[derive(Clone, Debug, Default, Args)]
 #[command(group(ArgGroup::new("without_baseline").multiple(true).conflicts_with("baseline_build").args([
     "expectations", "update_expectations", "target", "baseline", "gate_on_level", "aws", "resume", "record", "replay",
-    "strict", "verbose",
 ])))]
 pub struct CheckArgs {
     /// Where the target listens
@@ -77,6 +76,9 @@ pub struct CheckArgs {
     /// The build to compare with
     #[command(flatten)]
     pub against: BaselineArgs,
+    /// What reports call the two builds
+    #[command(flatten)]
+    pub names: BuildNames,
     /// With a baseline: allow a regression, named by its id in the report or by its case; may be repeated
     #[arg(
         long,
@@ -134,7 +136,7 @@ pub struct CheckArgs {
     #[arg(long, value_name = "DIR")]
     #[arg(conflicts_with_all = ["baseline_build", "aws", "resume", "replay", "persistent", "explain"])]
     pub pytest: Option<PathBuf>,
-    /// Print expected failures and recorded responses in full, too
+    /// Print expected failures, the notes of a gate and recorded responses in full, too
     #[arg(long, short)]
     pub verbose: bool,
     /// Run the cases in these files, or in the JSON files of a folder and its subfolders
@@ -193,10 +195,10 @@ pub struct CheckArgs {
     /// The name of the service; the default of --expectations is then corpus/targets/NAME.json
     #[arg(long, value_name = "NAME", help_heading = EXPECTED)]
     pub target: Option<String>,
-    /// With --update-expectations: the version that was measured, such as "moto 5.1.0"; may be repeated
-    #[arg(long, value_name = "TEXT", requires = "update_expectations", help_heading = EXPECTED)]
+    /// The name and version that reports and --update-expectations give the service, such as "moto 5.1.0"; may be repeated
+    #[arg(long, value_name = "TEXT", conflicts_with = "baseline_build", help_heading = EXPECTED)]
     pub target_version: Vec<String>,
-    /// Failures on inferred, ambiguous or single-source evidence count, too, and so do cases that are newer than the expectations. A service without rate limits breaks their promise
+    /// Failures on inferred, ambiguous or single-source evidence count, too, and so do cases that are newer than the expectations, and the notes of a comparison with a baseline. A service without rate limits breaks their promise
     #[arg(long, help_heading = EXPECTED)]
     pub strict: bool,
     /// Write the report as JUnit XML

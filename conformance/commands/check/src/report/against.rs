@@ -5,7 +5,7 @@ mod gaps;
 mod promises;
 mod sides;
 
-pub(crate) use defects::name_of_cause;
+pub(crate) use defects::{is_harmful, name_of_cause};
 
 use std::collections::BTreeMap;
 
@@ -102,7 +102,7 @@ pub fn conclude(
         &entries,
         is_accepted,
     ));
-    comparison.promises = promises::rows([&of_baseline, &report]);
+    comparison.promises = promises::rows([&of_baseline, &report], &entries);
     entries.sort_by_key(|it| it.standing);
     let mut standings = BTreeMap::new();
     for entry in entries {

@@ -10,6 +10,7 @@ use lookback_cases::finding::{Finding, Findings, Tier};
 use lookback_cases::program::ProgramKind;
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_cases::words;
+use lookback_reporting::story::Story;
 use serde::{Deserialize, Serialize};
 
 use super::NEW_CASE;
@@ -42,6 +43,8 @@ pub struct CaseReport {
     pub dimension: Option<Dimension>,
     /// The command that repeats this case.
     pub repeat: String,
+    /// The failure of a long history after shrinking, which a report tells in place of all its calls.
+    pub shrunk: Option<Story>,
 }
 
 impl Deref for CaseReport {

@@ -31,6 +31,7 @@ use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 pub use lookback_cases::expectations::PromiseAnswer as Answer;
 use lookback_cases::finding::{Finding, RecoveryPath, Verdict, Wanted};
+use lookback_cases::margins::DAY_S;
 use lookback_cases::words;
 use lookback_command::counted;
 use lookback_gate::evidence::{Coverage, Evidence};
@@ -95,6 +96,9 @@ pub struct PromiseRow {
     /// Whether only shrinking can tell what that failure needs.
     #[serde(skip)]
     pub is_vague: bool,
+    /// Whether its reason begins with the long wait of its case, which the failure may not need.
+    #[serde(skip)]
+    names_wait: bool,
     /// That failure after shrinking.
     #[serde(skip)]
     story: Option<Story>,
@@ -137,6 +141,7 @@ impl PromiseRow {
             is_partly_kept: false,
             breach: None,
             is_vague: false,
+            names_wait: false,
             story: None,
         }
     }
@@ -265,10 +270,13 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     let has_kept_part = counted.iter().any(|(_, shown)| *shown == PromiseSign::Kept);
     let deciding = counted.into_iter().min_by_key(|(_, shown)| shown.rank());
     let (mut breach, mut is_vague, mut shown) = (None, false, None);
+    let mut names_wait = false;
     let (answer, reason, case) = match deciding {
         Some((it, PromiseSign::Broken(how))) => {
             breach = Some(how.finding);
-            is_vague = is_long(it) || (how.is_count && it.when.is_none());
+            let waits_s = case_of(corpus, it).map_or(0.0, |it| it.waits_s());
+            names_wait = it.when.is_some() && waits_s >= DAY_S;
+            is_vague = names_wait || is_long(it) || (how.is_count && it.when.is_none());
             let words = cause.filter(|_| how.is_count).unwrap_or(how.words);
             (Answer::Broken, Some(words), Some(&*it.case))
         }
@@ -307,6 +315,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
         is_partly_kept: answer == Answer::NotJudged && case.is_none() && has_kept_part,
         breach,
         is_vague,
+        names_wait,
         ..PromiseRow::new(promise, answer, reason)
     }
 }

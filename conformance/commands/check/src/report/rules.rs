@@ -8,7 +8,7 @@
 //! | is not judged | none of its cases has |
 //!
 //! A finding counts against the rule that it [cites](rule_of_finding). Wrong items cite the guarantee of their path, and some findings cite
-//! nothing, so those count against the rule of their own case. A finding that only repeats an earlier one counts as that one does.
+//! nothing, so those count against the rule of their own case. A plain recovery that is refused counts against that guarantee too. A finding that only repeats an earlier one counts as that one does.
 
 mod text;
 
@@ -60,16 +60,19 @@ pub struct RuleRow {
     /// What was seen if it is broken, the id of the clause that it waits for, or why it is not judged.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// The smallest case that shows it to be broken.
+    /// The smallest case that shows its most harmful failure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub case: Option<String>,
     /// Whether all cases that break it have weak evidence.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_weak: bool,
-    /// One for each way in which it is broken.
+    /// One for each way in which it is broken, the most harmful first.
     #[serde(skip)]
-    stories: Vec<Story>,
+    stories: Vec<(DefectRank, Story)>,
 }
+
+/// Orders defects by their harm: whether the evidence is weak, the tier, and whether valid requests are still served.
+type DefectRank = (bool, Option<Tier>, bool);
 
 /// A finding, and the rule that it counts against.
 struct Defect<'a> {
@@ -126,6 +129,10 @@ impl<'a> Judge<'a> {
         let clause = match self.is_of_prerequisite(case, finding) {
             true => cited.or_else(|| rule_of_operation(finding.operation())),
             false if finding.shows_wrong_items() => rule_of_files(finding),
+            // An option that is rejected has a rule of its own. Without one, it is the path that does not bring the items back.
+            false if blocks_recovery(run, finding) && options(case).is_empty() => {
+                Some(self.path.guarantee_clause())
+            }
             // A wrong field has a rule of its own, even if that is none of this path.
             false => cited.filter(|it| self.rule(it).is_some() || finding.pointer().is_some()),
         };
@@ -188,6 +195,12 @@ impl<'a> Judge<'a> {
     }
 }
 
+/// Whether a finding has kept a restore, an export or an import from returning its items.
+fn blocks_recovery(run: &CaseReport, finding: &Finding) -> bool {
+    finding.narrowed().is_wrong_rejection()
+        && run.trail.blocking_steps.contains(&finding.step.position)
+}
+
 fn is_last(case: &Case, finding: &Finding) -> bool {
     finding.step.index.map(|it| it + 1) == Some(case.steps.len())
 }
@@ -206,6 +219,17 @@ fn options(case: &Case) -> BTreeSet<&str> {
 impl Defect<'_> {
     fn is_weak(&self) -> bool {
         self.run.standing == Standing::Weak
+    }
+
+    /// Less is more harmful.
+    fn rank(&self) -> DefectRank {
+        let finding = self.finding;
+        let tier = match blocks_recovery(self.run, finding) {
+            true => Some(Tier::Data),
+            false => finding.tier(),
+        };
+        let is_served = !finding.narrowed().is_wrong_rejection();
+        (self.is_weak(), tier, tier != Some(Tier::Data) && is_served)
     }
 
     /// Whether it leaves open what its case is about, which the last step and the comparisons of items show.
@@ -264,6 +288,7 @@ impl Defect<'_> {
 /// The row of a rule against which these defects count.
 fn broken(corpus: &Corpus, clause: &str, stage: Stage, mut all: Vec<&Defect<'_>>) -> RuleRow {
     all.retain(|it| !it.is_repetition);
+    all.sort_by_key(|it| it.rank());
     RuleRow {
         clause: clause.to_owned(),
         stage,
@@ -271,7 +296,7 @@ fn broken(corpus: &Corpus, clause: &str, stage: Stage, mut all: Vec<&Defect<'_>>
         reason: all.first().map(|it| it.words()),
         case: all.first().map(|it| it.case.id.clone()),
         is_weak: all.iter().all(|it| it.is_weak()),
-        stories: all.iter().map(|it| it.story(corpus)).collect(),
+        stories: Vec::from_iter(all.iter().map(|it| (it.rank(), it.story(corpus)))),
     }
 }
 

@@ -135,6 +135,7 @@ impl From<StoredCase> for CaseReport {
             needs_update: case.needs_update,
             changes,
             dimension: None,
+            shrunk: None,
             repeat: case.repeat,
         }
     }

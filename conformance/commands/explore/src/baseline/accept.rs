@@ -60,7 +60,8 @@ impl Builds<'_> {
                 baseline,
                 change,
             };
-            accepted.extend(pair.worse(self.tier).iter().filter_map(name_of));
+            let regressions = self.driver.suspects().regressions(&pair);
+            accepted.extend(regressions.iter().filter_map(name_of));
         }
         self.driver.suspects().rules.accepted.extend(accepted);
         Ok(())

@@ -197,6 +197,13 @@ impl SampleRun for SampleResult {
             Defect::OfItems(part) => part.difference.cause.kind == DifferenceKind::Unanswered,
         }
     }
+
+    fn has_same_value_as(&self, defect: &Defect) -> bool {
+        match (&self.case, defect) {
+            (Some(run), Defect::OfCase(defect)) => SampleRun::has_same_value_as(&**run, defect),
+            _ => false,
+        }
+    }
 }
 
 impl Build {

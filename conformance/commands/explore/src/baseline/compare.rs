@@ -228,7 +228,7 @@ impl Builds<'_> {
 
     fn may_be_worse(&self, pair: &RunPair<SampleResult>) -> bool {
         let suspects = self.driver.suspects();
-        let worse = pair.worse(self.tier);
+        let worse = suspects.regressions(pair);
         pair.change.is_behind(&pair.baseline) || worse.iter().any(|it| !suspects.accepts(it))
     }
 

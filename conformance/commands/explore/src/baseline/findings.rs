@@ -4,10 +4,11 @@
 
 use lookback_cases::baseline::cause::DefectCause;
 use lookback_cases::baseline::{self, CheckId};
+use lookback_cases::corpus::Strength;
 use lookback_cases::finding::{RecoveryPath, Tier, mask_volatile};
-use lookback_cases::knowledge::{self, rule_of_finding};
+use lookback_cases::knowledge::{self, Weight, rule_of_finding};
 use lookback_cases::{story, words};
-use lookback_engine::baseline::{EARLY_END, RunPair, Sighting, Suspect, Suspects};
+use lookback_engine::baseline::{EARLY_END, RunPair, SampleRun as _, Sighting, Suspect, Suspects};
 use lookback_gate::baseline::{BaselineStanding, Entry, Sides};
 use lookback_reporting::story::Event;
 
@@ -132,7 +133,12 @@ impl Discrepancy {
         let difference = &sighting.difference;
         let mut discrepancy = Self::of_defect(difference.defects.first()?);
         discrepancy.tier = difference.tier;
+        let response = match (sighting.other.of_case(), difference.defects.first()?) {
+            (Some(other), Defect::OfCase(defect)) => other.response_beside(&defect.example()),
+            _ => None,
+        };
         discrepancy.sides.baseline = match difference.other {
+            Some(_) if let Some(response) = response => truncate(&response),
             None => format!("not reached: {}", sighting.other.why_ended()),
             Some(checked) => match checked.defects().first() {
                 None => "as expected".to_owned(),
@@ -190,14 +196,42 @@ pub(super) fn name_of(sighting: &Sighting<'_, SampleResult>) -> Option<String> {
     Some(Discrepancy::of_defect(sighting.difference.defects.first()?).name)
 }
 
+/// Whether a defect fails the gate if the baseline lacks it. Any defect of a saved case does, because the user has kept that case.
+pub(super) fn does_harm(sighting: &Sighting<'_, SampleResult>, defect: &Defect) -> bool {
+    match defect {
+        Defect::OfCase(_) if is_saved(sighting.wrong, sighting.sample) => true,
+        Defect::OfCase(defect) => {
+            let rule = rule_of_finding(&defect.finding, &[]);
+            let clause = rule.and_then(knowledge::clause);
+            let strength = clause.map_or(Strength::Documented, |it| it.strength);
+            let weight = Weight::of(&[&defect.finding], rule.unwrap_or_default(), strength);
+            defect.does_harm(rule, weight)
+        }
+        Defect::OfItems(part) => {
+            let DifferingStep { cause, request, .. } = &part.difference;
+            let is_of_harmful_kind = match cause.kind {
+                DifferenceKind::Unanswered => return true,
+                DifferenceKind::Refused => true,
+                DifferenceKind::Accepted => cause.accepts_forbidden_write(),
+                _ => cause.tier() == Tier::Data,
+            };
+            is_of_harmful_kind && cause.weight(request).is_firm()
+        }
+    }
+}
+
+/// Only a saved case has the same id in the runner as in the comparison.
+fn is_saved(run: &SampleResult, sample: &str) -> bool {
+    run.case_result().is_some_and(|it| it.id == sample)
+}
+
 /// An entry for each difference in the sample of this `first` pair, with its tier. Earlier steps come first.
 pub(super) fn entries_of(
     suspects: &Suspects<'_, SampleResult>,
     first: &RunPair<SampleResult>,
 ) -> Vec<(Tier, Entry)> {
     let id = first.sample.as_str();
-    // Only a saved case has the same id in the runner as in the comparison.
-    let is_saved = first.change.case_result().is_some_and(|it| it.id == id);
+    let is_saved = is_saved(&first.change, id);
     let trial = suspects.trial();
     let mut entries = Vec::new();
     let mut add = |discrepancy: Discrepancy, standing: BaselineStanding, suspect: Suspect| {

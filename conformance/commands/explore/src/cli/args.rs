@@ -17,7 +17,7 @@ use lookback_cases::finding::Tier;
 use lookback_command::Shard;
 use lookback_reference_server::ChoiceMode;
 use lookback_service::aws::args::{AwsArgs, BudgetArgs};
-use lookback_service::baseline::BaselineArgs;
+use lookback_service::baseline::{BaselineArgs, BuildNames};
 use lookback_service::connection::At;
 use lookback_service::values::start_command;
 
@@ -105,6 +105,9 @@ pub struct ExploreArgs {
     pub start_cmd: Option<String>,
     #[command(flatten)]
     pub(crate) baseline: BaselineArgs,
+    /// What reports call the two builds
+    #[command(flatten)]
+    pub(crate) names: BuildNames,
     #[command(flatten)]
     pub aws: AwsArgs,
     #[command(flatten)]
@@ -196,7 +199,7 @@ pub struct ExploreArgs {
     /// The lowest severity to check: data (the highest), behaviour or wording
     #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN_HEADING)]
     pub tier: Tier,
-    /// Also fail for the differences from the model that have weak evidence, or that a doubt allows
+    /// Also fail for the differences from the model that have weak evidence, or that a doubt allows, and for the notes of a comparison with a baseline
     #[arg(long, help_heading = KNOWN_HEADING)]
     pub(crate) strict: bool,
     /// Print every cause with its raw request and responses, and what the run has reached

@@ -157,7 +157,7 @@ impl ExploreCommand<'_> {
         // The monitor shows progress, and passes a signal on to the item programs (`control`) and to both builds (`shared`).
         let shared = [&change, &baseline].map(|build| build.explorer.settings().shared.clone());
         let mut monitor = Monitor::new(signals, &control, shared.into(), settings.ends_at);
-        let builds = Builds::new(&change, &baseline, args.tier, &plan, &control);
+        let builds = Builds::new(&change, &baseline, args.tier, args.strict, &plan, &control);
 
         let recovery = self
             .compare_recovery(&builds, &inputs.saved_cases, &mut monitor)
@@ -284,12 +284,13 @@ impl ExploreCommand<'_> {
         monitor.watch(progress, deciding).await?;
         let losses = builds.conclude_losses(&mut entries);
         let total_s = self.started.elapsed().as_secs_f64();
-        let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
+        let [baseline, change] = args
+            .names
+            .of(&args.baseline, args.start_cmd.as_ref(), &args.at);
         let comparison = Comparison {
-            baseline: args.baseline.name().unwrap_or_default(),
-            change: change
-                .map(|it| lookback_command::service_name(it))
-                .unwrap_or_default(),
+            baseline,
+            change,
+            is_verbose: args.verbose,
             extent: format!("{} of seed {seed} in {total_s:.0} s", searched.extent()),
             entries,
             ..Comparison::default()

@@ -60,6 +60,7 @@ pub(super) fn add(
     let defect = |part| RunDefect {
         finding: finding.clone(),
         part,
+        tier,
     };
     let is_result_set = is_of_result_set(finding, exchange);
     let of_item = |depth, damage| match is_result_set {

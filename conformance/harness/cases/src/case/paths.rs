@@ -94,6 +94,19 @@ impl RecoveryPath {
         steps.rev().find_map(|step| Self::started_by(program, step))
     }
 
+    /// The path of the job that the top-level step `index` starts or waits for. Several jobs may be running, so only a step that names
+    /// none is about the last one.
+    pub fn of_job_at(program: &Program, index: usize) -> Option<Self> {
+        let step = program.steps.get(index)?;
+        let own = match step.operation() {
+            Some("DescribeExport" | "DescribeTable") => None,
+            _ if matches!(step, Action::Export(_)) => None,
+            _ => Self::served_by(program, step),
+        };
+        own.or_else(|| Self::of_compared_items(program, index, step))
+            .or_else(|| Self::last_started(program, index))
+    }
+
     /// The path by which the items came that the step of a finding has compared, if it is such a step.
     pub fn of_comparison(program: &Program, id: &StepId) -> Option<Self> {
         Self::of_compared_items(program, id.index?, comparison(program, id)?)
@@ -105,7 +118,10 @@ impl RecoveryPath {
         let subject = match step {
             Action::Items(step) => Some(step.items.as_str()),
             Action::Export(step) => Some(step.export.as_str()),
-            _ => step.request().and_then(|(_, body)| body.text("TableName")),
+            Action::Table(step) => Some(step.table.as_str()),
+            _ => step
+                .request()
+                .and_then(|(_, body)| body.text("TableName").or(body.text("ExportArn"))),
         };
         let mut names = Vec::from_iter(subject.map(str::to_owned));
         // A table that is created before the first step has two names.

@@ -174,7 +174,7 @@ impl Criteria {
     }
 
     /// How much a failure of the case with this id counts. A user's own case needs no evidence.
-    pub(super) fn weight(&self, id: &str, failure: Option<&Findings>) -> Weight {
+    pub fn weight(&self, id: &str, failure: Option<&Findings>) -> Weight {
         let evidence = self
             .case_evidence
             .get(id)

@@ -117,8 +117,9 @@ impl Mismatches {
         let finding = match (skipped.path, gap.blocking_cause) {
             (Some(compared_path), Some(cause)) => {
                 self.mark_last_failure_as_blocking();
-                // Blame the path that was last started when the step failed. The skipped comparison may belong to a later one.
-                let failed_path = last_started(program, failed_index).unwrap_or(compared_path);
+                // The skipped comparison may belong to another job than the one that has failed.
+                let failed_path = failed_index.and_then(|it| RecoveryPath::of_job_at(program, it));
+                let failed_path = failed_path.unwrap_or(compared_path);
                 Finding {
                     blamed: Blamed::Path(failed_path),
                     ..Finding::unchecked(step, Kind::NotReturned, cause)

@@ -110,6 +110,10 @@ impl TrailExchange {
         }
     }
 
+    pub fn request_text(&self) -> String {
+        format!("{} {}", self.operation, self.request)
+    }
+
     /// The body of the response, unless it is truncated.
     pub fn json(&self) -> Option<Value> {
         self.response.as_ref()?.1.parse().ok()

@@ -1,7 +1,7 @@
 //! The runs of one sample on both builds, and how they differ.
 
 use lookback_cases::baseline::{CheckId, CheckResults, CheckedRun, RunDefect, WorseResult};
-use lookback_cases::finding::{Harm, StepKind, Tier};
+use lookback_cases::finding::Tier;
 use lookback_gate::baseline::BaselineStanding;
 
 use super::Suspect;
@@ -28,6 +28,12 @@ pub trait SampleRun: Clone {
     fn step_of(defect: &Self::Defect) -> Option<usize>;
 
     fn is_crash(defect: &Self::Defect) -> bool;
+
+    /// Whether this run has got the very value that is a defect of another run. Its check may have passed all the same, because what
+    /// a check demands can depend on the rest of the response, or on earlier ones.
+    fn has_same_value_as(&self, _defect: &Self::Defect) -> bool {
+        false
+    }
 }
 
 impl SampleRun for CheckedRun {
@@ -58,9 +64,11 @@ impl SampleRun for CheckedRun {
     }
 
     fn is_crash(defect: &RunDefect) -> bool {
-        let finding = &defect.finding;
-        matches!(finding.step.kind, StepKind::Crash(_))
-            || finding.harm().is_some_and(Harm::is_outage)
+        defect.finding.is_crash()
+    }
+
+    fn has_same_value_as(&self, defect: &RunDefect) -> bool {
+        defect.finding.tier() != Some(Tier::Data) && self.has_same_value_as(&defect.finding)
     }
 }
 
@@ -92,12 +100,20 @@ impl<R: SampleRun> RunPair<R> {
 
     fn differences<'a>(&'a self, wrong: &'a R, other: &'a R, tier: Tier) -> Vec<Sighting<'a, R>> {
         let differences = wrong.results().differences(other.results(), tier);
-        let sightings = differences.into_iter().map(|difference| Sighting {
-            sample: &self.sample,
-            standing: difference.standing,
-            wrong,
-            other,
-            difference,
+        let sightings = differences.into_iter().map(|mut difference| {
+            let is_own = |defect: &&R::Defect| !other.has_same_value_as(defect);
+            if difference.defects.iter().any(is_own) {
+                difference.defects.retain(is_own);
+            } else {
+                difference.standing = BaselineStanding::NewlyVisible;
+            }
+            Sighting {
+                sample: &self.sample,
+                standing: difference.standing,
+                wrong,
+                other,
+                difference,
+            }
         });
         sightings.collect()
     }

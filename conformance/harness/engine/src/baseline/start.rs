@@ -25,6 +25,7 @@ pub async fn try_starts(
         tier: Tier::Data,
         accepted,
         name_of: &|_| None,
+        does_harm: &|_, _| true,
         listing: Listing::All,
     });
     while let Some(turn) = suspects.next_incident_turn(logs) {

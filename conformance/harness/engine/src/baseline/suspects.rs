@@ -32,8 +32,12 @@ pub struct Rules<'a, R: SampleRun> {
     pub accepted: BTreeSet<String>,
     /// Gives the name of the cause of a difference.
     pub name_of: &'a (dyn Fn(&Sighting<'_, R>) -> Option<String> + Sync),
+    /// Whether one of the defects of a difference does harm. A regression without any is a note, which gets no trial.
+    pub does_harm: &'a HarmTest<'a, R>,
     pub listing: Listing,
 }
+
+pub type HarmTest<'a, R> = dyn Fn(&Sighting<'_, R>, &<R as SampleRun>::Defect) -> bool + Sync + 'a;
 
 pub struct Suspects<'a, R: SampleRun> {
     pub rules: Rules<'a, R>,
@@ -90,6 +94,29 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         self.pairs_of(sample).iter().find(|it| it.compares(check))
     }
 
+    /// Makes a regression without harm a note. Of any other, the harmful defects come first, because the first one names it.
+    pub(super) fn weighed<'p>(&self, mut sighting: Sighting<'p, R>) -> Sighting<'p, R> {
+        if sighting.standing != BaselineStanding::Worse {
+            return sighting;
+        }
+        let defects = sighting.difference.defects.iter().copied();
+        let (mut harmful, harmless): (Vec<_>, Vec<_>) =
+            defects.partition(|it| (self.rules.does_harm)(&sighting, it));
+        if harmful.is_empty() {
+            sighting.standing = BaselineStanding::Note;
+        }
+        harmful.extend(harmless);
+        sighting.difference.defects = harmful;
+        sighting
+    }
+
+    /// The harmful regressions, as far as this one pair can tell.
+    pub fn regressions<'p>(&self, pair: &'p RunPair<R>) -> Vec<Sighting<'p, R>> {
+        let worse = pair.worse(self.rules.tier).into_iter();
+        let weighed = worse.map(|it| self.weighed(it));
+        Vec::from_iter(weighed.filter(|it| it.standing == BaselineStanding::Worse))
+    }
+
     /// Keeps a pair that compares something for the first time, and raises its suspects.
     pub(super) fn add(&mut self, pair: RunPair<R>) {
         self.note_losses(&pair);
@@ -100,7 +127,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
             return;
         }
         let cost_s = pair.baseline.took_s() + pair.change.took_s();
-        for sighting in pair.worse(self.rules.tier) {
+        for sighting in self.regressions(&pair) {
             if self.accepts(&sighting) {
                 self.accepted_samples.insert(pair.sample.clone());
             } else if self
@@ -135,7 +162,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         self.has_uncompared_crash |=
             defects.any(|it| it.standing == BaselineStanding::NewlyVisible && it.is_crash());
         // A defect that ends the sample says more than that it has ended.
-        let ends_early = pair.change.is_behind(&pair.baseline) && pair.worse(tier).is_empty();
+        let ends_early = pair.change.is_behind(&pair.baseline) && self.regressions(pair).is_empty();
         if ends_early && !self.accepts_early_end(sample) {
             let accusation = Accusation {
                 tier: None,
@@ -261,8 +288,8 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         let (pairs, tier) = (self.pairs_of(sample), self.rules.tier);
         let mut sightings = Vec::new();
         for pair in pairs {
-            let defects = pair.defects_of_change(tier);
-            for sighting in defects.into_iter().chain(pair.repairs(tier)) {
+            let defects = pair.defects_of_change(tier).into_iter();
+            for sighting in defects.map(|it| self.weighed(it)).chain(pair.repairs(tier)) {
                 // Several pairs may show one check, and only one of them counts.
                 let comparing = self.comparing(sample, sighting.difference.id);
                 let decisive = comparing.or(pairs.first());

@@ -214,6 +214,7 @@ fn gate(builds: [Build<'_>; 2], listing: Listing, accepted: &[&str], seed: u64) 
         tier: Tier::Wording,
         accepted: accepted.iter().map(|it| it.to_string()).collect(),
         name_of: &|_| Some("a loss".to_owned()),
+        does_harm: &|_, _| true,
         listing,
     });
     let mut has_lost = false;

@@ -53,14 +53,17 @@ impl<R: SampleRun> Suspects<'_, R> {
         };
         let other = first.unwrap_or(of_other_build);
         for difference in differences {
-            let sighting = Sighting {
+            let sighting = self.weighed(Sighting {
                 sample,
                 standing: BaselineStanding::Worse,
                 wrong: run,
                 other,
                 difference,
-            };
-            if self.is_unexplained(&sighting.suspect()) && !self.accepts(&sighting) {
+            });
+            if sighting.standing == BaselineStanding::Worse
+                && self.is_unexplained(&sighting.suspect())
+                && !self.accepts(&sighting)
+            {
                 tally.tiers.push(sighting.difference.tier);
             }
         }

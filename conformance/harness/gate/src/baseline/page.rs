@@ -3,8 +3,11 @@
 use lookback_command::sanitised;
 use maud::{Html, html};
 
-use super::{Comparison, Entry};
+use super::{BaselineStanding, Comparison, Entry};
 use crate::actions::SUMMARY_BYTES_MAX;
+
+const NOTES_PASS: &str =
+    "These changes do no harm, or their evidence is weak. They fail only with --strict.";
 
 impl Entry {
     fn markup(&self) -> Html {
@@ -35,16 +38,19 @@ impl Entry {
 }
 
 impl Comparison {
-    fn rows(&self) -> Html {
+    fn changed_paths(&self) -> Html {
         html! {
-            @for (heading, rows) in [("promise", &self.promises), ("what comes back", &self.changed_rows)] {
-                @if !rows.is_empty() {
-                    table.rows {
-                        thead { tr { @for name in [heading, "baseline", "change"] { th scope="col" { (name) } } } }
-                        tbody {
-                            @for row in rows {
-                                tr { th scope="row" { (row.path) } td { (row.baseline) } td { (row.change) } }
-                            }
+            @if !self.changed_rows.is_empty() {
+                table.rows {
+                    thead {
+                        tr {
+                            th scope="col" { "what comes back" }
+                            @for name in self.column_headings() { th scope="col" { (name) } }
+                        }
+                    }
+                    tbody {
+                        @for row in &self.changed_rows {
+                            tr { th scope="row" { (row.path) } td { (row.baseline) } td { (row.change) } }
                         }
                     }
                 }
@@ -62,10 +68,12 @@ impl Comparison {
         html! {
             section.against {
                 h1 class=(class) { (self.conclusion()) }
-                (self.rows())
+                (self.promises_markup())
                 @for entry in self.in_full() { (entry.card()) }
+                (self.changed_paths())
                 @for (standing, entries) in self.passing() {
                     h2 { (standing.label()) ": " (entries.len()) }
+                    @if standing == BaselineStanding::Note { p.quiet { (NOTES_PASS) } }
                     @for entry in entries { details { summary { (entry.outline()) } (entry.markup()) } }
                 }
                 dl.facts.quiet {
@@ -95,10 +103,12 @@ impl Comparison {
             }
         });
         let cards = self.in_full().into_iter().map(Entry::card);
-        let extent = html! { p { "Compared: " (self.extent) } };
-        let blocks = [self.rows()]
+        let [baseline, change] = self.column_headings();
+        let extent = html! { p { "Compared " (change) " with " (baseline) ": " (self.extent) } };
+        let blocks = [self.promises_markup()]
             .into_iter()
             .chain(cards)
+            .chain([self.changed_paths()])
             .chain(passing)
             .chain([extent]);
         for block in blocks.map(Html::into_string).filter(|it| !it.is_empty()) {

@@ -1,5 +1,6 @@
 //! Prints how a changed build of a service compares with its baseline, for the terminal.
 
+use lookback_command::counted;
 use lookback_reporting::lines::Lines;
 use lookback_reporting::story::{self, Severity, Story};
 
@@ -7,8 +8,6 @@ use super::{BaselineStanding, Comparison, Entry};
 
 /// How many entries are printed of a standing that passes.
 const ENTRIES_MAX: usize = 10;
-/// A narrower terminal would leave the answer to a promise only a few words on each line.
-const PROMISES_COLUMNS_MIN: usize = 100;
 
 impl Entry {
     /// The title, and where to see it.
@@ -75,21 +74,17 @@ impl Entry {
 }
 
 impl Comparison {
-    /// The balance, the rows that have changed, the stories of the failing entries, and a line for each other entry.
+    /// The balance, the promises, the stories of the failing entries, the paths that have changed, and a line for each other entry.
     pub fn text(&self, columns: Option<usize>) -> String {
-        let mut text = format!("{}\n\n", self.conclusion());
-        if let Some(width) = self.promises.iter().map(|it| it.path.len()).max() {
-            let mut rows = Lines::new(2, width + 1, columns.map(|it| it.max(PROMISES_COLUMNS_MIN)));
-            for row in &self.promises {
-                match row.baseline == row.change {
-                    true => rows.line(&row.path, &row.change),
-                    false => rows.line(
-                        &row.path,
-                        &format!("was: {}\nnow: {}", row.baseline, row.change),
-                    ),
-                }
-            }
-            text += &format!("promises\n{}\n", rows.text());
+        let mut text = format!("{}\n\n{}", self.conclusion(), self.promises_text(columns));
+        let stories = Vec::from_iter(self.in_full().into_iter().map(Entry::story));
+        let notes = self.with(BaselineStanding::Note);
+        if self.is_verbose {
+            let notes = notes.iter().map(|it| it.story());
+            let told = stories.into_iter().chain(notes);
+            text.extend(told.map(|it| it.text(columns) + "\n"));
+        } else {
+            text += &story::listing(&stories, "--html shows all", |it| it.text(columns));
         }
         if !self.changed_rows.is_empty() {
             let mut rows = Lines::new(2, 19, columns);
@@ -99,12 +94,16 @@ impl Comparison {
             }
             text += &format!("what comes back\n{}\n", rows.text());
         }
-        let stories = Vec::from_iter(self.in_full().into_iter().map(Entry::story));
-        text += &story::listing(&stories, "--html shows all", |it| it.text(columns));
         let mut lines = Lines::new(0, 14, columns);
         let more = |count: usize| format!("and {count} more, which --html shows");
-        for (standing, entries) in self.passing() {
-            for entry in entries.iter().take(ENTRIES_MAX) {
+        let entries_max = if self.is_verbose {
+            usize::MAX
+        } else {
+            ENTRIES_MAX
+        };
+        let passing = self.passing();
+        for (standing, entries) in passing.filter(|(it, _)| *it != BaselineStanding::Note) {
+            for entry in entries.iter().take(entries_max) {
                 lines.line(standing.label(), &entry.outline());
                 if let (BaselineStanding::LeftOut, [], Some((count, why))) =
                     (standing, entry.cases.as_slice(), entry.facts.first())
@@ -119,10 +118,22 @@ impl Comparison {
                     );
                 }
             }
-            if let Some(count @ 1..) = entries.len().checked_sub(ENTRIES_MAX) {
+            if let Some(count @ 1..) = entries.len().checked_sub(entries_max) {
                 lines.line(standing.label(), &more(count));
             }
         }
+        if !notes.is_empty() {
+            let changes = counted(notes.len(), "change");
+            let advice = if self.is_verbose {
+                ""
+            } else {
+                ": see --verbose"
+            };
+            let line = format!("{changes} without harm, for which only --strict fails{advice}");
+            lines.line("notes", &line);
+        }
+        let [baseline, change] = self.column_headings();
+        lines.line("builds", &format!("{change} against {baseline}"));
         lines.line("compared", &self.extent);
         // The end of a log is what a CI system shows.
         if self.exit_status() != 0 {

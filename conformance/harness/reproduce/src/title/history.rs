@@ -102,7 +102,8 @@ impl Reproduction {
         // A batch is the only way to write many items in a few calls.
         let amount = self.amount_of_data();
         let side_calls = side_calls.filter(|it| *it != BatchWriteItem || amount.is_none());
-        all.extend(side_calls.map(|it| format!("after {}", it.name())));
+        all.extend(side_calls.filter_map(|it| self.calls_of_side(|step| step.calls(it))));
+        all.extend(self.calls_of_side(Step::is_statement));
         all.extend(amount);
         all.extend(self.unusual_value());
         all.extend(self.needed_option());
@@ -118,6 +119,18 @@ impl Reproduction {
     fn calls_of(&self, operations: &[Operation]) -> impl Iterator<Item = &Step> {
         let calls = self.sequence.iter();
         calls.filter(move |it| it.calls_any(operations))
+    }
+
+    /// Names the last call of a kind, and whether it is one that has to be refused.
+    fn calls_of_side(&self, is_of_kind: impl Fn(&Step) -> bool) -> Option<String> {
+        let call = self.sequence.iter().rfind(|it| is_of_kind(it))?;
+        let refused = if call.wants_error() { "a refused " } else { "" };
+        Some(format!("after {refused}{}", call.operation()?))
+    }
+
+    /// Whether hours or days have to pass.
+    pub fn has_long_wait(&self) -> bool {
+        self.sequence.any(|it| it.wait_length_s() >= HOUR_S)
     }
 
     fn count_of(&self, operations: &[Operation]) -> usize {
@@ -166,7 +179,11 @@ impl Reproduction {
             .calls_of(&[UpdateContinuousBackups])
             .flat_map(step::tables);
         let is_repeated = BTreeSet::from_iter(tables).len() < requests.len();
+        let ends_on = requests
+            .last()
+            .is_some_and(|it| it.at("PointInTimeRecoveryEnabled") == true);
         match (is_turned_off, has_period, is_repeated) {
+            (true, _, _) if ends_on => Some("after recovery is turned off and on again"),
             (true, _, _) => Some("after recovery is turned off"),
             (_, true, true) => Some("after a change of the recovery period"),
             (_, true, false) => Some("with a recovery period"),
@@ -230,8 +247,7 @@ impl Reproduction {
 
     /// The time that it needs to pass. Waits are shrunk last, and short ones may only serve the tolerances of its recoveries.
     fn elapsed_time(&self) -> Option<String> {
-        let has_long_wait = self.sequence.any(|it| it.wait_length_s() >= HOUR_S);
-        if !self.is_minimal || !has_long_wait {
+        if !self.is_minimal || !self.has_long_wait() {
             return None;
         }
         let waits_s = self.sequence.waits_s();

@@ -8,6 +8,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
+use lookback_cases::baseline::RunDefect;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::run::CaseResult;
@@ -23,7 +24,9 @@ use tokio::sync::OnceCell;
 
 use super::{CheckCommand, generated};
 use crate::cli::args::CheckArgs;
-use crate::report::against::{CaseSighting, CaseSuspects, Troubles, conclude, name_of_cause};
+use crate::report::against::{
+    CaseSighting, CaseSuspects, Troubles, conclude, is_harmful, name_of_cause,
+};
 use crate::report::{CaseReport, Outcome, Report, promises};
 use build::Build;
 use builds::{BothResults, Builds, both, paired};
@@ -165,10 +168,15 @@ impl<'a> CheckCommand<'a> {
             Box::pin(builds.complete_blame(&mut results)).await?;
         }
         let name_of = |it: &CaseSighting<'_>| name_of_cause(corpus, it);
+        let criteria = self.args.criteria(corpus, &self.expectation_file, None);
+        let does_harm = |it: &CaseSighting<'_>, defect: &RunDefect| {
+            self.args.strict || is_harmful(corpus, &criteria, it.sample, defect)
+        };
         let driver = Driver::new(Rules {
             tier: self.args.tier(),
             accepted: self.accepted(),
             name_of: &name_of,
+            does_harm: &does_harm,
             listing: Listing::All,
         });
         for pair in paired(results.clone()) {
@@ -234,12 +242,13 @@ impl<'a> CheckCommand<'a> {
     ) -> Compared {
         let args = self.args;
         let took_s = builds.started.elapsed().as_secs_f64();
-        let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
+        let [baseline, change] = args
+            .names
+            .of(&args.against, args.start_cmd.as_ref(), &args.at);
         let mut comparison = Comparison {
-            baseline: args.against.name().unwrap_or_default(),
-            change: change
-                .map(|it| lookback_command::service_name(it))
-                .unwrap_or_default(),
+            baseline,
+            change,
+            is_verbose: args.verbose,
             extent: format!("{} in {took_s:.0} s", promises::extent(&reports[1])),
             ..Comparison::default()
         };

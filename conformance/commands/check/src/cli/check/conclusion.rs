@@ -28,6 +28,11 @@ impl CheckCommand<'_> {
         let mut report = self.report_of_results(setup, &results);
         if self.selection.is_of_promises {
             Box::pin(self.complete_promises(setup, &mut results, &mut report)).await?;
+        } else if results.completion.is_complete() && !self.args.has_expectations() {
+            let completion = Box::pin(self.shrink_named_histories(setup, &mut report)).await?;
+            if completion.problem().is_some() {
+                results.completion = completion;
+            }
         }
         if results.completion.is_complete() {
             update_message = self

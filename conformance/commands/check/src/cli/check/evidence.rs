@@ -11,7 +11,7 @@ use crate::report::paths::coverage::{add_compared_items, add_paths};
 
 impl CheckArgs {
     /// The option other than `--profile` that has chosen the cases, and so has left out the paths that none of them takes.
-    fn selecting_option(&self) -> Option<&'static str> {
+    pub(super) fn selecting_option(&self) -> Option<&'static str> {
         let options = [
             ("--case", !self.cases.is_empty()),
             ("--filter", !self.filters.is_empty()),

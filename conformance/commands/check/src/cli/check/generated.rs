@@ -57,9 +57,11 @@ pub fn register(cases: &[&Case], options: &Options) {
 impl CheckArgs {
     /// `--seed` would otherwise be ignored without a word.
     pub(super) fn check_seed(&self) -> Result<(), CommandError> {
-        if self.seed.is_some() && self.is_external() && self.profile != Profile::Promises {
+        let may_draw =
+            self.profile == Profile::Promises || self.tries_promises(&Selection::default(), true);
+        if self.seed.is_some() && self.is_external() && !may_draw {
             return Err(CommandError(
-                "--seed needs --profile promises, the only one that draws programs; `lookback explore --seed N` draws more".to_owned(),
+                "--seed needs --profile promises or a whole gate, which alone draw programs; `lookback explore --seed N` draws more".to_owned(),
             ));
         }
         Ok(())

@@ -46,6 +46,16 @@ impl CheckArgs {
         selection.is_of_promises && self.against.name().is_none() && self.level.is_none()
     }
 
+    /// Whether the run tries every promise, by its cases and by generated programs. A gate does so unless cases are left out, or each
+    /// history would take minutes of a real clock.
+    pub(super) fn tries_promises(&self, selection: &Selection, has_movable_clock: bool) -> bool {
+        let is_whole_gate = self.against.name().is_some()
+            && self.selecting_option().is_none()
+            && self.corpus.is_none()
+            && !self.is_smoke();
+        selection.is_of_promises || (is_whole_gate && has_movable_clock)
+    }
+
     /// The path whose rules the report lists in place of cases.
     pub(super) fn path_of_rules(&self, selection: &Selection) -> Option<RecoveryPath> {
         let is_gate = self.has_expectations() || self.against.name().is_some();
@@ -248,9 +258,11 @@ impl CheckArgs {
                 // The name in the file defaults to that of the file, which is usually `lookback.json`.
                 .filter(|it| !it.is_empty() && it != "lookback");
             target.name = self.target.clone().or(recorded_name).unwrap_or(target.name);
-            target.versions = expectations
-                .map(|it| it.versions.clone())
-                .unwrap_or_default();
+            let given = self.target_version.iter().chain(&self.names.change_name);
+            target.versions = given.cloned().collect();
+            if let Some(file) = expectations.filter(|_| target.versions.is_empty()) {
+                target.versions.clone_from(&file.versions);
+            }
         }
         let profile = match selection.is_by_name() || self.path.is_some() {
             true => "selection",

@@ -103,7 +103,8 @@ impl<'a> RequestedReports<'a> {
                 ..Report::of_results(corpus, &own_runs, criteria, info.clone())
             };
         }
-        if self.selection.is_of_promises {
+        let has_movable_clock = info.target.movable_clock;
+        if self.args.tries_promises(self.selection, has_movable_clock) {
             report.promises = promises::whole_rows(corpus, &report, &[], self.args.strict);
         }
         if let Some(path) = self.args.path_of_rules(self.selection) {

@@ -9,6 +9,8 @@ use lookback_service::setup::TargetSetup;
 
 use super::CheckCommand;
 use super::candidates::CandidateRunner;
+use crate::check::promises::damage;
+use crate::check::promises::generated::is_history;
 use crate::report::promises::{self, Shrunk};
 use crate::report::{CaseReport, Report};
 
@@ -44,6 +46,42 @@ impl CheckCommand<'_> {
                 bar.progress_bar.inc_length(1);
                 all.push(self.shrink_breach(&deciding, service, &bar).await);
                 report.promises = promises::whole_rows(self.corpus, report, &all, self.args.strict);
+                bar.advance(1, String::new());
+            }
+        };
+        let (_, completion) = self.with_candidate_runner(setup, work).await?;
+        bar.finish();
+        Ok(completion)
+    }
+
+    /// Shrinks the first damage of each long history that the user has named, as the command `details` of a broken promise does.
+    pub(super) async fn shrink_named_histories(
+        &self,
+        setup: &TargetSetup,
+        report: &mut Report,
+    ) -> Result<Completion, CommandError> {
+        let is_named_history = |case: &&Case| {
+            self.args.cases.contains(&case.id) && (case.is_long_history() || is_history(&case.id))
+        };
+        let mut damaged = Vec::new();
+        for case in self.corpus.cases.iter().filter(is_named_history) {
+            let run = report.cases.iter().find(|it| it.id == case.id);
+            let breach = run.and_then(|it| Some(damage::of(case, it).first()?.1.clone()));
+            damaged.extend(breach.map(|it| (case, it)));
+        }
+        // `--pytest` shrinks them itself.
+        let may_shrink = setup.description.movable_clock && self.args.pytest.is_none();
+        if !may_shrink || damaged.is_empty() || damaged.len() > FAILURES_MAX {
+            return Ok(Completion::default());
+        }
+        let bar = Bar::new(damaged.len() as u64, "failures shrunk", "");
+        let work = async |service: &CandidateRunner<'_>| {
+            for (case, breach) in &damaged {
+                if let Some(run) = report.cases.iter_mut().find(|it| it.id == case.id) {
+                    let deciding = Deciding { case, run, breach };
+                    let shrunk = self.shrink_breach(&deciding, service, &bar).await;
+                    run.shrunk = shrunk.into_story();
+                }
                 bar.advance(1, String::new());
             }
         };

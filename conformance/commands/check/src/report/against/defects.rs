@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_cases::baseline::RunDefect;
 use lookback_cases::baseline::cause::DefectCause;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::{Aspect, Finding, Insight, Tier, mask_volatile};
+use lookback_cases::expectations::{Criteria, OWN};
+use lookback_cases::finding::{Aspect, Finding, Findings, Insight, Tier, mask_volatile};
 use lookback_cases::knowledge::rule_of_finding;
 use lookback_cases::pattern::difference::shortened;
 use lookback_cases::program::flattened;
@@ -26,6 +28,17 @@ const PRINTED_LINES_MAX: usize = 3;
 /// The name by which `--accept` covers all differences with the cause of this one.
 pub fn name_of_cause(corpus: &Corpus, sighting: &CaseSighting<'_>) -> Option<String> {
     Some(Example::of(corpus, sighting)?.cause().name())
+}
+
+/// Whether a defect of the case `id` fails the gate if the baseline lacks it. Users write their own cases for what matters to them.
+pub fn is_harmful(corpus: &Corpus, criteria: &Criteria, id: &str, defect: &RunDefect) -> bool {
+    let case = corpus.cases.iter().find(|it| it.id == id);
+    let Some(case) = case.filter(|_| !id.starts_with(OWN)) else {
+        return true;
+    };
+    let findings = Findings(vec![Finding::clone(&defect.finding)]);
+    let rule = rule_of_finding(&defect.finding, &[case.clause()]).unwrap_or(case.clause());
+    defect.does_harm(Some(rule), criteria.weight(id, Some(&findings)))
 }
 
 /// A difference between the builds, with its case and the first thing that is wrong there.

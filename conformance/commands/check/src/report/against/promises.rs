@@ -1,16 +1,39 @@
 //! The rows of the promises on both builds.
 
-use lookback_gate::baseline::{BaselineStanding, ChangedRow, Entry};
+use lookback_gate::baseline::{BaselineStanding, ComparedPromise, Entry, PromiseCell};
 
 use crate::report::Report;
-use crate::report::promises::Answer;
+use crate::report::promises::{Answer, PromiseRow};
 
-pub(super) fn rows([of_baseline, of_change]: [&Report; 2]) -> Vec<ChangedRow> {
+fn cell(row: &PromiseRow) -> PromiseCell {
+    PromiseCell {
+        answer: row.shown.as_deref().unwrap_or(row.answer.word()).to_owned(),
+        reason: row.reason.clone().filter(|_| row.answer != Answer::Kept),
+        style: row.style().to_owned(),
+    }
+}
+
+/// A promise that both builds break is *broken in a new way* if the case that breaks it now is among the regressions of `entries`.
+pub(super) fn rows(
+    [of_baseline, of_change]: [&Report; 2],
+    entries: &[Entry],
+) -> Vec<ComparedPromise> {
+    let is_regression = |id: &String| {
+        let mut of_case = entries.iter().filter(|it| it.cases.contains(id));
+        of_case.any(|it| it.standing == BaselineStanding::Worse)
+    };
     let pairs = of_baseline.promises.iter().zip(&of_change.promises);
-    let rows = pairs.map(|(before, now)| ChangedRow {
-        path: now.text.to_owned(),
-        baseline: before.in_words(),
-        change: now.in_words(),
+    let rows = pairs.map(|(before, now)| {
+        let mut change = cell(now);
+        let are_broken = [before, now].iter().all(|it| it.answer == Answer::Broken);
+        if are_broken && (before.reason != now.reason && now.case.iter().any(is_regression)) {
+            change.answer += " in a new way";
+        }
+        ComparedPromise {
+            promise: now.text.to_owned(),
+            baseline: cell(before),
+            change,
+        }
     });
     rows.collect()
 }
@@ -27,7 +50,12 @@ pub(super) fn unexplained(
         .any(|it| it.standing <= BaselineStanding::Undecided);
     let mut unexplained = Vec::new();
     for (before, now) in of_baseline.promises.iter().zip(&of_change.promises) {
-        let has_entry = |id: &String| entries.iter().any(|it| it.cases.contains(id));
+        let has_entry = |id: &String| {
+            let mut told = entries
+                .iter()
+                .filter(|it| it.standing != BaselineStanding::Note);
+            told.any(|it| it.cases.contains(id))
+        };
         let has_accepted = entries
             .iter()
             .any(|it| it.standing == BaselineStanding::Accepted);

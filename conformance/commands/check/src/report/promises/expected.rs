@@ -98,7 +98,10 @@ pub fn repairs(report: &Report) -> Vec<String> {
     for (row, promise) in report.promises.iter().zip(Promise::all()) {
         let mut runs = promise.sample.iter().filter_map(|it| run_of(report, it));
         if row.is_mended() && runs.any(CaseReport::is_repair) {
-            sentences.push(format!("repaired: {}; add --update-expectations", row.text));
+            sentences.push(format!(
+                "got better: {}; add --update-expectations",
+                row.text
+            ));
         }
     }
     sentences

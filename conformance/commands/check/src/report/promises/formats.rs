@@ -28,6 +28,15 @@ impl PromiseRow {
         }
     }
 
+    /// The class of its colour on a page.
+    pub fn style(&self) -> &'static str {
+        match self.answer {
+            Answer::Kept => "good",
+            Answer::Broken => "bad",
+            Answer::NotOffered | Answer::NotJudged => "quiet",
+        }
+    }
+
     /// Its cell, with what the expectations say of it.
     fn beside_expectations(&self) -> String {
         let cell = self.in_words();
@@ -133,18 +142,13 @@ pub fn extent(report: &Report) -> String {
 
 /// The table of a page.
 pub fn section(report: &Report) -> Html {
-    let style = |row: &PromiseRow| match row.answer {
-        Answer::Kept => "good",
-        Answer::Broken => "bad",
-        Answer::NotOffered | Answer::NotJudged => "quiet",
-    };
     html! {
         h2 { "Promises" }
         table.paths {
             @for row in &report.promises {
                 tr {
                     th scope="row" { (row.text) }
-                    td class=(style(row)) {
+                    td class=(row.style()) {
                         @match &row.case {
                             Some(id) => a href={ "#" (id) } { (row.beside_expectations()) },
                             None => (row.beside_expectations()),

@@ -20,6 +20,7 @@ pub struct Shrunk {
 struct Told {
     reason: String,
     needs_deletion: bool,
+    has_long_wait: bool,
     story: Story,
 }
 
@@ -38,6 +39,7 @@ impl Shrunk {
             Told {
                 reason,
                 needs_deletion: shrunk.deletes_table_after_backup(),
+                has_long_wait: shrunk.has_long_wait(),
                 story,
             }
         });
@@ -53,6 +55,11 @@ impl Shrunk {
         self.told.as_ref().map(|it| it.needs_deletion)
     }
 
+    /// `None` if the failure did not come again by its own calls.
+    pub fn into_story(self) -> Option<Story> {
+        self.told.map(|it| it.story)
+    }
+
     pub fn is_of(&self, case_id: &str, breach: &Finding) -> bool {
         self.case_id == case_id && self.step == breach.step
     }
@@ -66,7 +73,9 @@ pub fn of<'s>(all: &'s [Shrunk], case_id: &str, breach: &Finding) -> Option<&'s 
 pub fn add(row: &mut PromiseRow, all: &[Shrunk]) {
     let breach = row.case.as_deref().zip(row.breach.as_deref());
     let shrunk = breach.and_then(|(case_id, finding)| of(all, case_id, finding));
-    if let Some(told) = shrunk.and_then(|it| it.told.as_ref()) {
+    let told = shrunk.and_then(|it| it.told.as_ref());
+    // If the failure needs the wait, the words of its short case stand.
+    if let Some(told) = told.filter(|it| !(row.names_wait && it.has_long_wait)) {
         row.reason = Some(told.reason.clone());
         row.story = Some(told.story.clone());
     }

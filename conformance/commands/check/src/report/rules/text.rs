@@ -99,10 +99,11 @@ pub fn text(
         text.extend(stage.map(|it| stage_text(it, of_stage, layout)));
     }
 
-    let (weak, strong): (Vec<&RuleRow>, Vec<_>) = rows.iter().partition(|it| it.is_weak);
-    let stories = Vec::from_iter(strong.iter().chain(&weak).flat_map(|it| &it.stories));
+    let has_strong_failure = rows.iter().any(|it| !it.is_weak && it.case.is_some());
+    let mut stories = Vec::from_iter(rows.iter().flat_map(|it| &it.stories));
+    stories.sort_by_key(|(rank, _)| *rank);
     let told_count = if layout.verbose { stories.len() } else { 1 };
-    for story in stories.iter().take(told_count) {
+    for (_, story) in stories.iter().take(told_count) {
         text += &format!("\n{}", story.text(layout.columns));
     }
 
@@ -124,7 +125,7 @@ pub fn text(
         report.took_s
     );
     // A failure that no line explains, such as a crash, must not go unsaid.
-    let is_explained = outcome.status == FAILED && strong.iter().any(|it| it.case.is_some());
+    let is_explained = outcome.status == FAILED && has_strong_failure;
     if outcome.status != 0 && !is_explained {
         result += &format!("; {}", outcome.text);
     }

@@ -30,7 +30,7 @@ pub fn headline(case: &CaseReport) -> String {
 pub(super) fn label(case: &CaseReport) -> &'static str {
     match (case.standing, case.verdict) {
         (Standing::Weak, _) => "WEAK FAIL",
-        (Standing::Unexpected, Verdict::Pass) => "UNEXPECTED PASS",
+        (Standing::Unexpected, Verdict::Pass) => "GOT BETTER",
         (Standing::Unexpected, Verdict::Fail) => "FAIL",
         (Standing::Unexpected, Verdict::Unsupported) => "NO LONGER JUDGED",
         (Standing::Unexpected, Verdict::Unspecified) => "NO LONGER PASSES",

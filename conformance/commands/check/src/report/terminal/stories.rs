@@ -115,6 +115,10 @@ fn of_cases_without_finding(mut cases: Vec<&CaseReport>, detail: Detail) -> Vec<
 
 /// The story of a case that stands for `case_count` cases with the same cause, itself included.
 pub(in crate::report) fn of_case(case: &CaseReport, case_count: usize) -> Story {
+    if let Some(mut story) = case.shrunk.clone() {
+        story.command("repeat", &case.repeat);
+        return story;
+    }
     let mut story = match leading_finding(case) {
         Some(finding) => of_failure(case, &finding),
         None => Story::new(Severity::Field, &case.title),

@@ -210,7 +210,7 @@ pub(super) fn render(
     }
     let repaired = Vec::from_iter(report.cases.iter().filter(|case| case.is_repair()));
     if !repaired.is_empty() {
-        lines.line("repaired", &repairs(&repaired));
+        lines.line("got better", &repairs(&repaired));
     }
     // The `repeat` line of a single case names its service.
     if report.cases.len() > 1 || figures.fail == 0 || layout.verbose || is_gate {

@@ -9,6 +9,7 @@
 //! the names of attributes. `expected` and `found` are the *shapes* of the model's and the service's values there, such as `a list`, `{}`
 //! or `nothing`.
 
+use lookback_cases::baseline::harm::protects_items;
 use lookback_cases::finding::Tier;
 use lookback_cases::json::{Json as _, anywhere};
 use lookback_cases::knowledge::{
@@ -41,6 +42,13 @@ impl ItemCause {
     /// How much a difference of this class counts against the service, given its `request`.
     pub(crate) fn weight(&self, request: &str) -> Weight {
         self.ruling(request).map_or(Weight::Firm, RowRuling::weight)
+    }
+
+    /// Whether the service has accepted a write whose condition fails.
+    pub(crate) fn accepts_forbidden_write(&self) -> bool {
+        let expected = outcome_of_summary(&self.expected);
+        self.kind == DifferenceKind::Accepted
+            && matches!(expected, AnswerKind::Rejected(error) if protects_items(error))
     }
 
     /// Whether the response has a member that the API lacks.

@@ -19,7 +19,7 @@ use tokio::sync::Semaphore;
 use crate::check::Sparing;
 use crate::cli::args::CheckArgs;
 use crate::cli::check::execute::Steering;
-use crate::cli::check::generated::{self, Generation};
+use crate::cli::check::generated::Generation;
 use crate::cli::check::{CheckCommand, execute};
 use crate::cli::progress::Progress;
 use crate::report::promises;
@@ -111,7 +111,7 @@ impl<'a> Build<'a> {
         shows_progress: bool,
     ) -> Result<FirstRun, CommandError> {
         let (args, setup) = (&self.args, &self.setup);
-        if !generated::are_drawn(check.selection, check.corpus) {
+        if !args.tries_promises(check.selection, setup.description.movable_clock) {
             let results = self
                 .run(args, setup, cases, Some(&self.learnt), shows_progress)
                 .await?;

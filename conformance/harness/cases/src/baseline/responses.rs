@@ -1,0 +1,110 @@
+//! Looks up what one build has answered at the place where the other has a finding.
+
+use serde_json::Value;
+
+use super::CheckedRun;
+use crate::finding::{Finding, Got, Kind, Place, Shown, StepKind, mask_volatile};
+use crate::pattern::difference::shortened;
+use crate::verdict::trail::TrailExchange;
+
+/// The length limit of a quoted response, in characters.
+const RESPONSE_CHARS_MAX: usize = 420;
+
+impl CheckedRun {
+    /// What this run has got in the place of another run's finding. `None` unless that is about one response, which this run has too.
+    pub fn response_beside(&self, finding: &Finding) -> Option<String> {
+        if !is_about_one_response(finding) {
+            return None;
+        }
+        response_text(exchange_with_request_of(self, finding)?, finding)
+    }
+
+    /// Whether this run has got the very value that is wrong in another run's finding.
+    pub fn has_same_value_as(&self, finding: &Finding) -> bool {
+        let finding = finding.narrowed();
+        let value = || {
+            let pointer = finding.pointer().filter(|it| !it.is_empty())?;
+            let exchange = exchange_with_request_of(self, &finding)?;
+            Some(Got::of(value_at(&exchange.json()?, pointer)))
+        };
+        is_about_one_response(&finding) && value().is_some_and(|it| it == finding.got)
+    }
+}
+
+/// Whether a finding is about the status or body of a single response, so that the other build's response can be quoted beside it.
+fn is_about_one_response(finding: &Finding) -> bool {
+    finding.parts.is_empty()
+        && finding.kind == Kind::Differs
+        && !matches!(finding.place, Place::Header(_))
+}
+
+/// The exchange in which `run` was sent the request that a finding of another run is about.
+fn exchange_with_request_of<'r>(
+    run: &'r CheckedRun,
+    finding: &Finding,
+) -> Option<&'r TrailExchange> {
+    let exchanges = &run.run.trail.exchanges;
+    let step = &finding.step;
+    let has_one_request = matches!(step.kind, StepKind::Call(_) | StepKind::Table);
+    if has_one_request && step.index.is_some() {
+        return exchanges.get(&step.position);
+    }
+    // Find it by its text, without the names and times that differ between runs.
+    let request = mask_volatile(finding.request.as_ref()?);
+    exchanges
+        .values()
+        .find(|it| mask_volatile(&it.request_text()) == request)
+}
+
+/// The field of a successful response that a finding is about, or else the whole response. `None` if there was no response.
+fn response_text(exchange: &TrailExchange, finding: &Finding) -> Option<String> {
+    let (status, raw_body) = exchange.response.as_ref()?;
+    let json = exchange.json();
+    if *status == 200
+        && let Some(json) = &json
+        && let Some(pointer) = finding.pointer()
+        && !pointer.is_empty()
+    {
+        return Some(match value_at(json, pointer) {
+            Some(value) => Shown::of(value).json,
+            None => "nothing".to_owned(),
+        });
+    }
+    let error = json.as_ref().and_then(error_text);
+    let body = error.as_ref().unwrap_or(raw_body);
+    Some(shortened(
+        &format!("HTTP {status} {body}"),
+        RESPONSE_CHARS_MAX,
+    ))
+}
+
+/// The type and message of an error response, without the namespace before the `#` of the type.
+fn error_text(body: &Value) -> Option<String> {
+    let text = |name: &str| body.get(name).and_then(Value::as_str);
+    let error = text("__type")?.rsplit('#').next()?;
+    let message = text("message").or(text("Message"))?;
+    Some(format!("{error}: {message}"))
+}
+
+/// Follows a JSON pointer that comes from another run, and so may have that run's table names.
+fn value_at<'v>(body: &'v Value, pointer: &str) -> Option<&'v Value> {
+    let mut value = body;
+    for segment in pointer.split('/').skip(1) {
+        value = match value.pointer(&format!("/{segment}")) {
+            Some(child) => child,
+            None => field_with_similar_name(value, segment)?,
+        };
+    }
+    Some(value)
+}
+
+/// The field whose name differs from `name` only in the parts that vary between runs.
+fn field_with_similar_name<'v>(object: &'v Value, name: &str) -> Option<&'v Value> {
+    let masked_name = mask_volatile(name);
+    for (other_name, value) in object.as_object()? {
+        if mask_volatile(other_name) == masked_name {
+            return Some(value);
+        }
+    }
+    None
+}
