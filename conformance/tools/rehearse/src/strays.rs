@@ -22,6 +22,8 @@ impl Drop for Strays {
         use rustix::process::{Pid, Signal, kill_process};
         /// A process may fork while the others are being killed.
         const PASSES_MAX: usize = 5;
+        /// A process shows no environment while it starts a program.
+        const PAUSE: std::time::Duration = std::time::Duration::from_millis(50);
 
         let marked = |entry: std::fs::DirEntry| {
             let id = Pid::from_raw(entry.file_name().to_str()?.parse().ok()?)?;
@@ -37,6 +39,7 @@ impl Drop for Strays {
             if killed.count() == 0 {
                 return;
             }
+            std::thread::sleep(PAUSE);
         }
     }
 }

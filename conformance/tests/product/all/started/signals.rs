@@ -13,7 +13,8 @@ use crate::hang::wait_until;
 use crate::program::{CommandOutput, program};
 
 /// Holds the pipe `alive` open, also in a process that has left its group, and writes to it again only after ten minutes.
-const CHILD: &str = "exec > alive; timeout 900 sh -c 'sleep 600; echo survived' & echo started; sleep 600; echo survived";
+/// Processes end in any order, so a shell that outlives its `sleep` by a moment must stay silent.
+const CHILD: &str = "exec > alive; timeout 900 sh -c 'sleep 600 && echo survived' & echo started; sleep 600 && echo survived";
 
 fn spawn_in(folder: &Path, words: &str, last_word: &str) -> Guarded {
     let mut command = program();
