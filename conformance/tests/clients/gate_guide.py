@@ -16,10 +16,13 @@ sys.path.insert(0, str(ROOT / "conformance/packages"))
 from manual import readers  # noqa: E402
 from manual.pages import shows  # noqa: E402
 
+# The guide repairs a defect of this release.
+RELEASE = "1.5.33"
+
 
 def installed_ministack() -> Path:
-    """Install the emulator unless it is there, and return its virtual environment."""
-    peer = [ROOT / "conformance/peers/peer", "command", "ministack"]
+    """Install the guide's release unless it is there, and return the virtual environment that holds it."""
+    peer = [ROOT / "conformance/peers/peer", "command", "ministack", RELEASE]
     command = subprocess.run(peer, check=True, capture_output=True, text=True).stdout
     return Path(command.split()[-1]).parents[1]
 
@@ -27,7 +30,7 @@ def installed_ministack() -> Path:
 def follow(folder: Path) -> int:
     """Run each command that the page shows with its output, and return how many outputs differ."""
     peer = installed_ministack()
-    shutil.copytree(next(peer.glob("lib/*/site-packages/ministack")), folder / "src/ministack")
+    shutil.copytree(peer / f"release-{RELEASE}/ministack", folder / "src/ministack")
     (folder / "lookback").symlink_to(Path(os.environ["LOOKBACK"]).resolve())
     environment = os.environ | {
         "PATH": os.pathsep.join([str(folder), str(peer / "bin"), os.environ["PATH"]]),

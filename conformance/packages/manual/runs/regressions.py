@@ -44,6 +44,12 @@ def released_regression(shell: Shell, command: Part, sample: Part) -> None:
     shell.compare(gate(shell, shell.text(command).removeprefix(f"{PEER} gate "), 1), sample)
 
 
+@example("ci", "ministack 1.6.4")
+def first_screen(shell: Shell, sample: Part) -> None:
+    """The whole gate of two releases opens as the guide shows."""
+    shell.compare(gate(shell, "ministack 1.5.33 1.6.4", 1), sample)
+
+
 @example("results", "ministack --persistent")
 def defects_under_faults(shell: Shell, ministack: Part, dynalite: Part, roto: Part) -> None:
     """Each command writes the tests of its rows. A race may be won."""

@@ -6,7 +6,7 @@ from ..shell import FIGURES, Shell
 from .check import ONE_PASSED, PASSED, start_moto
 
 ENDPOINT = "--endpoint http://127.0.0.1:8000"
-MINISTACK = "--start-cmd 'BIND_HOST=127.0.0.1 GATEWAY_PORT={port} ministack'"
+MOTO = "--start-cmd 'moto_server -H 127.0.0.1 -p {port}'"
 NOT_WORSE = "passed: 0 worse"
 SHORT_EXPLORE = "--seed 7 --steps 100 --focus items --jobs 1"
 # With one client, the search for an order of the calls is never given up.
@@ -26,15 +26,15 @@ def saved_test(shell: Shell, explore: Part, sample: Part) -> None:
 
 @example("exploration", "--focus recovery --minutes", "FAIL  a restore")
 def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) -> None:
-    """The sample is of ministack on a moved clock. The reference server stands for the fixed service."""
-    shell.peer("ministack", "ministack")
+    """The sample is of moto on a moved clock. The reference server stands for the fixed service."""
+    shell.peer("moto", "moto_server")
     found = ["found/point-in-time-missing-items.json"]
-    # Lookback would wait in real time for SYSTEM backups, which ministack never lists.
+    # Lookback would wait in real time for SYSTEM backups, which moto never lists.
     options = "--seed 7 --steps 50 --jobs 1 --small-data --lacks system-backups"
     output = shell.run(explore, 1, wrote=found, options=options)
     shell.compare(output, sample, FIGURES)
     shell.run(check, 1, "FAIL")
-    shell.replace(MINISTACK, ENDPOINT)
+    shell.replace(MOTO, ENDPOINT)
     shell.serve()
     shell.run(check, 0, ONE_PASSED, PASSED)
 

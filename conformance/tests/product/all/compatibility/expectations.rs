@@ -95,9 +95,13 @@ fn a_recording_fails_in_the_ways_that_the_expectations_of_its_release_know() {
 fn unchanged_emulators_are_green_with_their_released_expectations() {
     let reports = PathBuf::from(std::env::var("LOOKBACK_REPORTS").unwrap());
     let (corpus, mut red) = (lookback_cases::corpus::shared().unwrap(), Vec::new());
-    for name in ["moto.json", "ministack.json", "roto.json"] {
+    // The gate measures later releases of moto and ministack, so only `full` has the reports of those that these files describe.
+    let names = ["moto.json", "ministack.json"].into_iter();
+    let earlier = names.map(|it| (it, reports.join(format!("earlier-{it}"))));
+    let earlier = earlier.filter(|(_, path)| path.exists());
+    for (name, path) in earlier.chain([("roto.json", reports.join("roto.json"))]) {
         let criteria = criteria_of(corpus, read("e48774f5", name));
-        let report = ReportFile::read(&reports.join(name)).unwrap().report;
+        let report = ReportFile::read(&path).unwrap().report;
         assert!(!report.cases.is_empty(), "{name}");
         for case in report.cases {
             let result = case.result;
