@@ -3,13 +3,13 @@
 //! A defect is identified by its *symptom*, which is how the final check fails. If the symptom is too common for that, its *triggers*
 //! count too: the operations, options and unusual values that remain after shrinking.
 //!
-//! Wrongly merging two defects costs little: the second case is kept, and gets its test once the first one passes.
+//! Wrongly merging two defects costs little: a later run finds the second one, once the first is repaired.
 
 use std::collections::BTreeSet;
 
 use lookback_cases::case::Case;
-use lookback_cases::finding::{Got, Insight};
-use lookback_protocol::wire::Operation::{DeleteItem, PutItem};
+use lookback_cases::finding::{Got, Harm, Insight};
+use lookback_protocol::wire::Operation::{CreateTable, DeleteItem, PutItem};
 use serde_json::{Value, json};
 
 use crate::json::{Json, Strings};
@@ -185,6 +185,19 @@ fn defect_of_response(sequence: &Sequence, failure: &TrackedFailure) -> LikelyDe
     }
 }
 
+/// A change that a restart has undone shows in many later calls, such as a description, a listing and a restore. So only the calls
+/// before that restart count. `None` if they do no more than fill a table, or if the restart has done harm of its own.
+fn defect_of_restart(sequence: &Sequence, failure: &TrackedFailure) -> Option<LikelyDefect> {
+    let restart = sequence.steps.iter().rposition(Step::is_restart)?;
+    let before = sequence.steps.get(..restart)?;
+    let is_change = |it: &&Step| it.is_change() && !it.writes_items() && !it.calls(CreateTable);
+    let changes = Vec::from_iter(before.iter().filter(is_change).cloned());
+    let harm = failure.finding().harm();
+    let is_forgotten = harm.is_none_or(|it| matches!(it, Harm::ChangedDescription { .. }));
+    (is_forgotten && !changes.is_empty())
+        .then(|| LikelyDefect::with_triggers("forgotten at a restart".to_owned(), &changes))
+}
+
 /// Applies the first rule that fits a failure. The rules go from the most specific to the most general.
 fn defect_of(sequence: &Sequence, failure: &TrackedFailure) -> LikelyDefect {
     let finding = failure.finding();
@@ -194,6 +207,9 @@ fn defect_of(sequence: &Sequence, failure: &TrackedFailure) -> LikelyDefect {
         && let Some(features) = decisive_features(sequence)
     {
         return LikelyDefect::by_symptom(features);
+    }
+    if let Some(defect) = defect_of_restart(sequence, failure) {
+        return defect;
     }
     // A harm is the damage that an injected fault has done, such as a table that a restart has lost.
     if let Some(harm) = finding.harm() {

@@ -30,7 +30,7 @@ pub(crate) enum Stored {
     Own(Paths),
     /// In a case file without a test. Its *lookalike*, another case that seems to show the same defect, already has one.
     Lookalike { case: PathBuf, lookalike: PathBuf },
-    /// As a further cause of an existing case that makes the same calls.
+    /// As a further cause of an existing case that makes the same calls, or shows the same defect.
     Merged { case: PathBuf },
 }
 
@@ -126,7 +126,13 @@ impl Drafts {
         entry.defect = shrunk.defect();
         let lookalike = tested_lookalike(&self.entries(), &entry);
         let stored = match lookalike {
-            Some(lookalike) => {
+            Some(lookalike) if !entry.is_from_earlier_run => {
+                return self.merge(entry, lookalike, shrunk, corpus);
+            }
+            // The user may have committed this case, so it stays.
+            Some(SavedFile {
+                path: lookalike, ..
+            }) => {
                 entry.replace_case(shrunk, &self.command);
                 entry.remove_test()?;
                 // Mark the case as a draft although it is shrunk. If the lookalike is fixed and this case still fails, a later run then
@@ -237,18 +243,18 @@ impl Drafts {
     }
 }
 
-/// The path of another case that has a test for the defect of `entry`.
+/// The file of another case that has a test for the defect of `entry`.
 fn tested_lookalike(
     entries: &BTreeMap<String, FailingProgram>,
     entry: &FailingProgram,
-) -> Option<PathBuf> {
+) -> Option<SavedFile> {
     let defect = entry.defect.as_ref()?;
     for other in entries.values() {
         let is_lookalike = other.path() != entry.path() && other.defect.as_ref() == Some(defect);
         // The test of a draft from an earlier run does not count, because it is about to be replaced.
         let is_earlier_draft = other.is_from_earlier_run && !other.found.shrunk;
         if is_lookalike && other.has_test() && !is_earlier_draft {
-            return other.path().map(PathBuf::from);
+            return other.file.clone();
         }
     }
     None
