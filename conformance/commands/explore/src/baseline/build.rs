@@ -198,9 +198,11 @@ impl SampleRun for SampleResult {
         }
     }
 
-    fn has_same_value_as(&self, defect: &Defect) -> bool {
-        match (&self.case, defect) {
-            (Some(run), Defect::OfCase(defect)) => SampleRun::has_same_value_as(&**run, defect),
+    fn has_same_value_as(&self, wrong: &Self, defect: &Defect) -> bool {
+        match (&self.case, &wrong.case, defect) {
+            (Some(run), Some(wrong), Defect::OfCase(defect)) => {
+                run.has_same_value_as(wrong, defect)
+            }
             _ => false,
         }
     }

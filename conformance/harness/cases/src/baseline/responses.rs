@@ -10,6 +10,11 @@ use crate::verdict::trail::TrailExchange;
 /// The length limit of a quoted response, in characters.
 const RESPONSE_CHARS_MAX: usize = 420;
 
+/// How the name of each member with a time ends.
+const TIME: &str = "Time";
+/// A service may round its times to whole seconds.
+const ROUNDING_S: f64 = 1.5;
+
 impl CheckedRun {
     /// What this run has got in the place of another run's finding. `None` unless that is about one response, which this run has too.
     pub fn response_beside(&self, finding: &Finding) -> Option<String> {
@@ -19,15 +24,33 @@ impl CheckedRun {
         response_text(exchange_with_request_of(self, finding)?, finding)
     }
 
-    /// Whether this run has got the very value that is wrong in another run's finding.
-    pub fn has_same_value_as(&self, finding: &Finding) -> bool {
-        let finding = finding.narrowed();
-        let value = || {
+    /// Whether this run has got the value that is wrong in a finding of the run `wrong`.
+    pub fn has_value_of(&self, wrong: &Self, finding: &Finding) -> bool {
+        let finding = &*finding.narrowed();
+        let is_same = || {
             let pointer = finding.pointer().filter(|it| !it.is_empty())?;
-            let exchange = exchange_with_request_of(self, &finding)?;
-            Some(Got::of(value_at(&exchange.json()?, pointer)))
+            let body = exchange_with_request_of(self, finding)?.json()?;
+            let is_equal = Got::of(value_at(&body, pointer)) == finding.got;
+            Some(is_equal || wrong.has_time_like(&body, finding) == Some(true))
         };
-        is_about_one_response(&finding) && value().is_some_and(|it| it == finding.got)
+        is_about_one_response(finding) && is_same() == Some(true)
+    }
+
+    /// Each build has its own clock, so a time is measured from another time of its response, which this run has right. A build that
+    /// reports the present in place of an earlier time is only caught once some time has passed.
+    fn has_time_like(&self, other_body: &Value, finding: &Finding) -> Option<bool> {
+        let pointer = finding.pointer().filter(|it| it.ends_with(TIME))?;
+        let body = exchange_with_request_of(self, finding)?.json()?;
+        let findings = self.run.failure.iter().flat_map(|it| &it.0);
+        let findings = Vec::from_iter(findings.chain(&self.run.trail.further_findings));
+        let is_right = |it: &String| findings.iter().all(|wrong| wrong.pointer() != Some(it));
+        let (resource, fields) = body.as_object()?.iter().next()?;
+        let times = fields.as_object()?.keys().filter(|it| it.ends_with(TIME));
+        let origin = times.map(|it| format!("/{resource}/{it}")).find(is_right)?;
+        let distance_s = |body: &Value| {
+            Some(body.pointer(pointer)?.as_f64()? - body.pointer(&origin)?.as_f64()?)
+        };
+        Some((distance_s(&body)? - distance_s(other_body)?).abs() <= ROUNDING_S)
     }
 }
 

@@ -29,9 +29,9 @@ pub trait SampleRun: Clone {
 
     fn is_crash(defect: &Self::Defect) -> bool;
 
-    /// Whether this run has got the very value that is a defect of another run. Its check may have passed all the same, because what
+    /// Whether this run has got the value that is a defect of the run `wrong`. Its check may have passed all the same, because what
     /// a check demands can depend on the rest of the response, or on earlier ones.
-    fn has_same_value_as(&self, _defect: &Self::Defect) -> bool {
+    fn has_same_value_as(&self, _wrong: &Self, _defect: &Self::Defect) -> bool {
         false
     }
 }
@@ -67,8 +67,8 @@ impl SampleRun for CheckedRun {
         defect.finding.is_crash()
     }
 
-    fn has_same_value_as(&self, defect: &RunDefect) -> bool {
-        defect.finding.tier() != Some(Tier::Data) && self.has_same_value_as(&defect.finding)
+    fn has_same_value_as(&self, wrong: &Self, defect: &RunDefect) -> bool {
+        defect.finding.tier() != Some(Tier::Data) && self.has_value_of(wrong, &defect.finding)
     }
 }
 
@@ -101,7 +101,7 @@ impl<R: SampleRun> RunPair<R> {
     fn differences<'a>(&'a self, wrong: &'a R, other: &'a R, tier: Tier) -> Vec<Sighting<'a, R>> {
         let differences = wrong.results().differences(other.results(), tier);
         let sightings = differences.into_iter().map(|mut difference| {
-            let is_own = |defect: &&R::Defect| !other.has_same_value_as(defect);
+            let is_own = |defect: &&R::Defect| !other.has_same_value_as(wrong, defect);
             if difference.defects.iter().any(is_own) {
                 difference.defects.retain(is_own);
             } else {
