@@ -217,7 +217,7 @@ async fn compare_accepting(
     };
     let (baseline, change) = (build("the baseline", baseline), build("the change", change));
     let control = CampaignControl::default();
-    let builds = Builds::new(&change, &baseline, Tier::Wording, &plan, &control);
+    let builds = Builds::new(&change, &baseline, Tier::Wording, true, &plan, &control);
     let (mut summary, mut item_program_count) = (RecoverySummary::default(), 0);
     let search = async {
         let cases = accepted_cases.iter().map(|id| {

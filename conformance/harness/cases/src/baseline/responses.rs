@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::CheckedRun;
-use crate::finding::{Finding, Got, Kind, Place, Shown, StepKind, mask_volatile};
+use crate::finding::{Finding, Got, Kind, Place, Shown, StepKind, Wanted, mask_volatile};
 use crate::pattern::difference::shortened;
 use crate::verdict::trail::TrailExchange;
 
@@ -24,14 +24,19 @@ impl CheckedRun {
         response_text(exchange_with_request_of(self, finding)?, finding)
     }
 
-    /// Whether this run has got the value that is wrong in a finding of the run `wrong`.
+    /// Whether this run has got the value that is wrong in a finding of the run `wrong`, or none that could have been judged.
     pub fn has_value_of(&self, wrong: &Self, finding: &Finding) -> bool {
         let finding = &*finding.narrowed();
         let is_same = || {
             let pointer = finding.pointer().filter(|it| !it.is_empty())?;
             let body = exchange_with_request_of(self, finding)?.json()?;
-            let is_equal = Got::of(value_at(&body, pointer)) == finding.got;
-            Some(is_equal || wrong.has_time_like(&body, finding) == Some(true))
+            let value = value_at(&body, pointer);
+            // A member that the model gives is compared only where a response has it.
+            let is_unjudged = value.is_none()
+                && finding.step.index.is_none()
+                && !matches!(finding.wanted, Wanted::Absent | Wanted::NoSuchMember);
+            let is_equal = Got::of(value) == finding.got;
+            Some(is_equal || is_unjudged || wrong.has_time_like(&body, finding) == Some(true))
         };
         is_about_one_response(finding) && is_same() == Some(true)
     }
@@ -71,6 +76,12 @@ fn exchange_with_request_of<'r>(
     let has_one_request = matches!(step.kind, StepKind::Call(_) | StepKind::Table);
     if has_one_request && step.index.is_some() {
         return exchanges.get(&step.position);
+    }
+    if let Some(assertion) = finding.assertion.as_ref().filter(|it| !it.is_of_files) {
+        let exchange = exchanges.get(&format!("steps/{}", assertion.step));
+        if let Some(exchange) = exchange.filter(|it| it.operation == finding.operation()) {
+            return Some(exchange);
+        }
     }
     // Find it by its text, without the names and times that differ between runs.
     let request = mask_volatile(finding.request.as_ref()?);

@@ -36,7 +36,7 @@ enum Missing {
 
 /// The clauses, by the start of their ids, that are themselves about whether something exists or is shown. Its absence is then what
 /// their sources are weak about, and no loss.
-const CLAUSES_ABOUT_EXISTENCE: [(&str, Missing); 8] = [
+const CLAUSES_ABOUT_EXISTENCE: [(&str, Missing); 9] = [
     // A failed import may leave no table.
     ("IMPORT-", Missing::Table),
     // A table that is still being restored.
@@ -45,6 +45,8 @@ const CLAUSES_ABOUT_EXISTENCE: [(&str, Missing); 8] = [
     ("RESTORE-033", Missing::Table),
     ("RESTORE-033", Missing::Backup),
     ("VALIDATION-011", Missing::Table),
+    // An ARN that the case has edited.
+    ("VALIDATION-010", Missing::Backup),
     // Filters and cursors.
     ("LIST-BACKUPS-", Missing::Entry),
     // Recovery is switched while its table is being deleted.

@@ -92,10 +92,12 @@ impl Machine {
         let is_changing = json!({ "IndexStatus": { "$regex": "ING$" } });
         let indexes =
             json!({ "GlobalSecondaryIndexes": { "$not": { "$contains": [is_changing] } } });
-        let clause = std::mem::replace(&mut self.origin.clause, "RESTORE-032");
         let describe = call_on_table(Api::DescribeTable, copy);
-        self.send(describe.until(body(json!({ "Table": indexes })), POLL_S_MAX));
-        self.origin.clause = clause;
+        let mut poll = describe.until(body(json!({ "Table": indexes })), POLL_S_MAX);
+        poll.clause = Some("RESTORE-032".to_owned());
+        poll.note =
+            Some("Otherwise an index of the restored table never becomes usable".to_owned());
+        self.send(poll);
     }
 
     /// Waits for a new table and compares its items. If it has a `name`, adds it to the state for later operations. Otherwise it exists

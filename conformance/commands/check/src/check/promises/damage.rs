@@ -1,13 +1,16 @@
 //! Which recovery path a finding of a generated program counts against.
 //!
 //! *Damage* is a lost or wrong item, an export that its manifests do not lead to, a backup that is gone too early or too late, or a
-//! recovery that is refused, fails, or is of a time that cannot be recovered.
+//! recovery that is refused, fails, leaves an index unusable, or is of a time that cannot be recovered.
 //! A wrong description or a wrong error is none, and neither is what the live table had wrong before.
 
 use lookback_cases::case::Case;
 use lookback_cases::case::operations::Access;
 use lookback_cases::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, Tier, Wanted};
 use lookback_cases::run::CaseResult;
+
+/// The rule by which the indexes of a restored table become ACTIVE.
+const USABLE_INDEXES: &str = "RESTORE-032";
 
 /// The first damage of each path, in the order of the steps.
 pub fn of<'r>(case: &Case, result: &'r CaseResult) -> Vec<(RecoveryPath, &'r Finding)> {
@@ -42,6 +45,9 @@ fn is_misstep(finding: &Finding) -> bool {
 fn damaged_path(case: &Case, finding: &Finding) -> Option<RecoveryPath> {
     match finding.blamed {
         Blamed::Path(path) if finding.kind != Kind::NotCompared => Some(path),
+        Blamed::Step if finding.asserted.as_deref() == Some(USABLE_INDEXES) => {
+            RecoveryPath::of_job_at(case, finding.step.index?)
+        }
         Blamed::Step => {
             let step = case.steps.get(finding.step.index?)?;
             let path = RecoveryPath::served_by(case, step)?;
