@@ -48,6 +48,10 @@ impl Reproduction {
         if self.check().marks.field.is_some() {
             return Some(reported).filter(|it| !it.is_empty());
         }
+        // The guarantee of imports is about valid objects, and says nothing about what a failed one leaves.
+        if self.has_failed_job && self.finding().shows_wrong_items() {
+            return Some(reported).filter(|it| it.starts_with("IMPORT-"));
+        }
         let is_rejection_unexplained =
             self.finding().is_wrong_rejection() && !self.needs_its_options();
         if !self.is_minimal || is_rejection_unexplained {

@@ -130,9 +130,7 @@ impl<'a> Judge<'a> {
             true => cited.or_else(|| rule_of_operation(finding.operation())),
             false if finding.shows_wrong_items() => rule_of_files(finding),
             // An option that is rejected has a rule of its own. Without one, it is the path that does not bring the items back.
-            false if blocks_recovery(run, finding) && options(case).is_empty() => {
-                Some(self.path.guarantee_clause())
-            }
+            false if refuses_plain_recovery(case, finding) => Some(self.path.guarantee_clause()),
             // A wrong field has a rule of its own, even if that is none of this path.
             false => cited.filter(|it| self.rule(it).is_some() || finding.pointer().is_some()),
         };
@@ -195,10 +193,13 @@ impl<'a> Judge<'a> {
     }
 }
 
-/// Whether a finding has kept a restore, an export or an import from returning its items.
-fn blocks_recovery(run: &CaseReport, finding: &Finding) -> bool {
-    finding.narrowed().is_wrong_rejection()
-        && run.trail.blocking_steps.contains(&finding.step.position)
+/// Whether a valid restore, export or import without options is rejected, at a step that is about no rule of its own.
+fn refuses_plain_recovery(case: &Case, finding: &Finding) -> bool {
+    let step = finding.step.index.and_then(|it| case.steps.get(it));
+    let start = step.filter(|it| RecoveryPath::started_by(case, it).is_some());
+    let fields = start.and_then(|it| it.request()?.1.as_object());
+    let is_plain = fields.is_some_and(|it| it.keys().all(|name| NAMING_FIELDS.contains(&&**name)));
+    is_plain && finding.narrowed().is_wrong_rejection() && finding.asserted.is_none()
 }
 
 fn is_last(case: &Case, finding: &Finding) -> bool {
@@ -224,7 +225,7 @@ impl Defect<'_> {
     /// Less is more harmful.
     fn rank(&self) -> DefectRank {
         let finding = self.finding;
-        let tier = match blocks_recovery(self.run, finding) {
+        let tier = match refuses_plain_recovery(self.case, finding) {
             true => Some(Tier::Data),
             false => finding.tier(),
         };

@@ -84,10 +84,20 @@ fn exchange_with_request_of<'r>(
         }
     }
     // Find it by its text, without the names and times that differ between runs.
-    let request = mask_volatile(finding.request.as_ref()?);
+    let request = finding.request.as_deref()?;
+    let masked = |it: &TrailExchange| mask_volatile(&it.request_text());
+    let whole = mask_volatile(request);
     exchanges
         .values()
-        .find(|it| mask_volatile(&it.request_text()) == request)
+        .find(|it| masked(it) == whole)
+        .or_else(|| {
+            // A finding keeps only the start of a long request, whose last member may be cut off.
+            let start = mask_volatile(request.rsplit_once("\":")?.0);
+            let is_cut = !request.ends_with('}');
+            exchanges
+                .values()
+                .find(|it| is_cut && masked(it).starts_with(&start))
+        })
 }
 
 /// The field of a successful response that a finding is about, or else the whole response. `None` if there was no response.

@@ -27,7 +27,7 @@ fn clause_of<'p>(program: &'p Program, finding: &Finding) -> Option<&'p str> {
         .filter(|it| it.label() == finding.step.label);
     let step = candidates.find(|step| {
         let role = match own_clause(step) {
-            Some(_) if is_written => Role::Named,
+            Some(_) if is_written || step.polls() => Role::Named,
             _ if is_last => Role::Last,
             _ => Role::Earlier,
         };

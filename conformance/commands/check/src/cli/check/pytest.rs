@@ -232,7 +232,17 @@ impl CheckCommand<'_> {
         }
         let of_case = Vec::from_iter(test.case.clauses.iter().map(String::as_str));
         let reported = rule_of_finding(&failure.finding, &of_case).unwrap_or(test.case.clause());
-        let clause = shrunk.clause(reported).unwrap_or_default();
+        let cited = shrunk.clause(reported).unwrap_or_default();
+        // A test must not claim more evidence than its case has.
+        let rule = self.corpus.clauses.get(cited);
+        let is_overstated = judged.standing == Standing::Weak
+            && !test.is_other
+            && rule.is_none_or(|it| !it.strength.is_weak());
+        let clause = if is_overstated {
+            test.case.clause()
+        } else {
+            cited
+        };
         let origin = format!("`lookback check`, in the case {id}: {}", test.case.title);
         let (path, _) = folder.add_test(shrunk, |name| {
             shrunk.pytest(name, self.corpus, clause, &origin)

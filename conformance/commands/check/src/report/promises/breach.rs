@@ -55,6 +55,7 @@ pub fn are_alike(one: &Finding, other: &Finding) -> bool {
     }
     let is_same_result = match (one.got.reply(), other.got.reply()) {
         (Some(one), Some(other)) => one.status == other.status && one.error == other.error,
+        _ if one.asserted.is_some() && one.asserted == other.asserted => one.has_place_of(other),
         _ => one.wanted == other.wanted && one.got == other.got,
     };
     one.operation() == other.operation() && is_same_result
