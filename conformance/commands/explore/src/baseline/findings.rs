@@ -133,8 +133,11 @@ impl Discrepancy {
         let difference = &sighting.difference;
         let mut discrepancy = Self::of_defect(difference.defects.first()?);
         discrepancy.tier = difference.tier;
-        let response = match (sighting.other.of_case(), difference.defects.first()?) {
-            (Some(other), Defect::OfCase(defect)) => other.response_beside(&defect.example()),
+        let runs = sighting.other.of_case().zip(sighting.wrong.of_case());
+        let response = match (runs, difference.defects.first()?) {
+            (Some((other, wrong)), Defect::OfCase(defect)) => {
+                other.response_beside(wrong, &defect.example())
+            }
             _ => None,
         };
         discrepancy.sides.baseline = match difference.other {

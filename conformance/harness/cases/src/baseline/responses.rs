@@ -15,13 +15,16 @@ const TIME: &str = "Time";
 /// A service may round its times to whole seconds.
 const ROUNDING_S: f64 = 1.5;
 
+/// So much of a request tells it from the others of its case.
+const REQUEST_BYTES_MAX: usize = 1_000;
+
 impl CheckedRun {
-    /// What this run has got in the place of another run's finding. `None` unless that is about one response, which this run has too.
-    pub fn response_beside(&self, finding: &Finding) -> Option<String> {
+    /// What this run has got in the place of a finding of the run `wrong`. `None` unless that is about one response, which this run has too.
+    pub fn response_beside(&self, wrong: &Self, finding: &Finding) -> Option<String> {
         if !is_about_one_response(finding) {
             return None;
         }
-        response_text(exchange_with_request_of(self, finding)?, finding)
+        response_text(exchange_at(self, wrong, finding)?, finding)
     }
 
     /// Whether this run has got the value that is wrong in a finding of the run `wrong`, or none that could have been judged.
@@ -29,7 +32,7 @@ impl CheckedRun {
         let finding = &*finding.narrowed();
         let is_same = || {
             let pointer = finding.pointer().filter(|it| !it.is_empty())?;
-            let body = exchange_with_request_of(self, finding)?.json()?;
+            let body = exchange_at(self, wrong, finding)?.json()?;
             let value = value_at(&body, pointer);
             // A member that the model gives is compared only where a response has it.
             let is_unjudged = value.is_none()
@@ -45,7 +48,7 @@ impl CheckedRun {
     /// reports the present in place of an earlier time is only caught once some time has passed.
     fn has_time_like(&self, other_body: &Value, finding: &Finding) -> Option<bool> {
         let pointer = finding.pointer().filter(|it| it.ends_with(TIME))?;
-        let body = exchange_with_request_of(self, finding)?.json()?;
+        let body = exchange_at(self, self, finding)?.json()?;
         let findings = self.run.failure.iter().flat_map(|it| &it.0);
         let findings = Vec::from_iter(findings.chain(&self.run.trail.further_findings));
         let is_right = |it: &String| findings.iter().all(|wrong| wrong.pointer() != Some(it));
@@ -66,9 +69,10 @@ fn is_about_one_response(finding: &Finding) -> bool {
         && !matches!(finding.place, Place::Header(_))
 }
 
-/// The exchange in which `run` was sent the request that a finding of another run is about.
-fn exchange_with_request_of<'r>(
+/// The exchange of `run` at the step in which the run `wrong` has sent the request of its finding.
+fn exchange_at<'r>(
     run: &'r CheckedRun,
+    wrong: &CheckedRun,
     finding: &Finding,
 ) -> Option<&'r TrailExchange> {
     let exchanges = &run.run.trail.exchanges;
@@ -77,27 +81,13 @@ fn exchange_with_request_of<'r>(
     if has_one_request && step.index.is_some() {
         return exchanges.get(&step.position);
     }
-    if let Some(assertion) = finding.assertion.as_ref().filter(|it| !it.is_of_files) {
-        let exchange = exchanges.get(&format!("steps/{}", assertion.step));
-        if let Some(exchange) = exchange.filter(|it| it.operation == finding.operation()) {
-            return Some(exchange);
-        }
-    }
-    // Find it by its text, without the names and times that differ between runs.
+    // A finding keeps only the start of a long request.
     let request = finding.request.as_deref()?;
-    let masked = |it: &TrailExchange| mask_volatile(&it.request_text());
-    let whole = mask_volatile(request);
-    exchanges
-        .values()
-        .find(|it| masked(it) == whole)
-        .or_else(|| {
-            // A finding keeps only the start of a long request, whose last member may be cut off.
-            let start = mask_volatile(request.rsplit_once("\":")?.0);
-            let is_cut = !request.ends_with('}');
-            exchanges
-                .values()
-                .find(|it| is_cut && masked(it).starts_with(&start))
-        })
+    let start = request.get(..request.floor_char_boundary(REQUEST_BYTES_MAX))?;
+    let mut of_wrong = wrong.run.trail.exchanges.iter();
+    let (position, _) = of_wrong.find(|(_, it)| it.request_text().starts_with(start))?;
+    let exchange = exchanges.get(position)?;
+    request.starts_with(&exchange.operation).then_some(exchange)
 }
 
 /// The field of a successful response that a finding is about, or else the whole response. `None` if there was no response.

@@ -77,7 +77,7 @@ pub(super) fn other(sighting: &CaseSighting<'_>, finding: &Finding) -> String {
     if !finding.variants.is_empty() && finding.pointer().is_some() && !other_result.is_wrong() {
         return "one of the allowed responses".to_owned();
     }
-    if let Some(response) = other_run.response_beside(finding) {
+    if let Some(response) = other_run.response_beside(sighting.wrong, finding) {
         // Here the defect is that a request has damaged an item, which the other build has left intact.
         if finding.aspect == Aspect::Aftermath {
             return format!("it is kept, after {response}");
