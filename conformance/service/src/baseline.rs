@@ -24,10 +24,20 @@ pub struct BaselineArgs {
 #[derive(Clone, Debug, Default, Args)]
 pub struct BuildNames {
     /// What reports call the baseline, such as "moto 5.2.6" or a commit [default: its program or its URL]
-    #[arg(long, value_name = "TEXT", requires = "baseline_build")]
+    #[arg(
+        long,
+        value_name = "TEXT",
+        requires = "baseline_build",
+        hide_short_help = true
+    )]
     pub baseline_name: Option<String>,
     /// What reports call the build that is compared with the baseline [default: its program or its URL]
-    #[arg(long, value_name = "TEXT", requires = "baseline_build")]
+    #[arg(
+        long,
+        value_name = "TEXT",
+        requires = "baseline_build",
+        hide_short_help = true
+    )]
     pub change_name: Option<String>,
 }
 

@@ -357,9 +357,8 @@ async fn the_client_of_a_test_does_not_retry_a_missing_table_after_a_deletion() 
     let corpus = Corpus::load_selected(&Source::BuiltIn, &|_| false).unwrap();
     let shrunk = shrunk(&case, lists_nothing).await.unwrap();
     let test = shrunk.pytest("t", &corpus, "", "a test");
-    let (_, retried) = test.split_once("TRANSIENT_ERRORS = [").unwrap();
-    let (retried, _) = retried.split_once(']').unwrap();
-    assert!(!retried.contains("TableNotFoundException"), "{retried}");
+    let (settings, _) = test.split_once("\ndef test_").unwrap();
+    assert!(!settings.contains("TableNotFoundException"), "{settings}");
 }
 
 #[tokio::test]

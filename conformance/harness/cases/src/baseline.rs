@@ -30,7 +30,7 @@ pub struct RunDefect {
     pub finding: Arc<Finding>,
     /// Its position among the parts of that finding, if it is one of them.
     part: Option<usize>,
-    /// That of the finding, or a more severe one if its step has lost data or kept a job from returning any.
+    /// What is at stake. That is data if its step has kept a job from returning any, and not if it only counts the items of a page.
     tier: Tier,
 }
 

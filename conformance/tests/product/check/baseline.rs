@@ -238,7 +238,7 @@ async fn options_that_a_comparison_cannot_honour_are_rejected() {
             "needs a soak",
         ),
         (
-            "--baseline-cmd a{port} --start-cmd a{port} --strict".to_owned(),
+            "--baseline-cmd a{port} --start-cmd a{port} --target-version 1".to_owned(),
             "cannot be used with",
         ),
         (format!("--endpoint {url} --accept a/b"), "--baseline-cmd"),

@@ -76,6 +76,7 @@ async fn of_a_stored_folder_only_the_unshrunk_case_is_replaced() {
         Vec::from_iter(changed.map(|it| it.0)),
         [
             "latest-restorable-time-missing-items.json",
+            "lookback_helpers.py",
             "test_restore_to_point_in_time_lacks_item_with_use_latest_restorable_time.py"
         ]
     );
@@ -147,7 +148,7 @@ async fn a_case_that_is_edited_during_the_run_stays_and_the_shrunk_one_is_the_sa
     let test = "test_restore_of_backup_lacks_item.py";
     assert_eq!(
         (plain.len(), edited.len(), &edited[test]),
-        (2, 3, &plain[test])
+        (3, 4, &plain[test])
     );
 }
 

@@ -150,9 +150,12 @@ async fn a_scan_that_ignores_its_segments_gets_a_test() {
             .map(|it| it.unwrap().path()),
     );
     assert!(files.iter().all(|it| it.is_file()), "{files:?}");
-    let test = files
-        .iter()
-        .find(|it| it.extension().is_some_and(|it| it == "py"));
+    let test = files.iter().find(|it| {
+        it.file_name()
+            .unwrap()
+            .to_string_lossy()
+            .starts_with("test_")
+    });
     let text = std::fs::read_to_string(test.unwrap()).unwrap();
     assert!(
         text.contains("ITEM-021") && text.contains("TotalSegments"),

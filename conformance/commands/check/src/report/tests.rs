@@ -302,8 +302,8 @@ fn repairs_are_counted_and_regressions_shown_in_full() {
         text.contains(summary) && text.contains("FAIL  a/worse"),
         "{text}"
     );
-    assert!(!text.contains("UNEXPECTED PASS") && !text.contains("FAIL  a/better"));
-    assert!(printed(&report, true).contains("UNEXPECTED PASS"));
+    assert!(!text.contains("GOT BETTER") && !text.contains("FAIL  a/better"));
+    assert!(printed(&report, true).contains("GOT BETTER"));
 }
 
 #[test]

@@ -57,10 +57,16 @@ pub(super) fn add(
     is_incidental: bool,
 ) {
     let exchange = trail.exchanges.get(&finding.step.position);
+    // A page that ends elsewhere loses nothing, because its cursor leads to the rest.
+    let is_of_page_size = finding.pointer() == Some("/Count") && exchange.is_some_and(has_cursor);
     let defect = |part| RunDefect {
         finding: finding.clone(),
         part,
-        tier,
+        tier: if is_of_page_size {
+            Tier::Behaviour
+        } else {
+            tier
+        },
     };
     let is_result_set = is_of_result_set(finding, exchange);
     let of_item = |depth, damage| match is_result_set {
@@ -125,6 +131,11 @@ fn is_of_result_set(finding: &Finding, exchange: Option<&TrailExchange>) -> bool
         }
         _ => false,
     }
+}
+
+fn has_cursor(exchange: &TrailExchange) -> bool {
+    let body = exchange.json().unwrap_or_default();
+    body.get("LastEvaluatedKey").is_some_and(Value::is_object)
 }
 
 /// Whether Count only repeats what the result set shows, as far as that is known.

@@ -56,7 +56,7 @@ fn every_report_begins_with_what_got_worse() {
 }
 
 #[test]
-fn the_balance_and_the_changed_rows_come_before_every_red() {
+fn the_reds_come_between_the_balance_and_the_changed_rows() {
     let standings = [
         [BaselineStanding::Worse; 30].as_slice(),
         &[BaselineStanding::Accepted, BaselineStanding::Better],
@@ -76,8 +76,8 @@ fn the_balance_and_the_changed_rows_come_before_every_red() {
     ] {
         let parts = [
             "30 worse, 1 better than the baseline; 1 accepted",
-            "right data",
             "got worse",
+            "right data",
         ];
         assert!(
             parts.map(|it| report.find(it).unwrap()).is_sorted(),

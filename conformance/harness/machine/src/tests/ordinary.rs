@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::{Feature, OrdinaryPlan, Path, Script};
 
 /// The most steps that the programs of a seed may have together. The cost of the promises follows from it.
-const STEP_COUNT_MAX: usize = 12_000;
+const STEP_COUNT_MAX: usize = 13_000;
 const REAL_WAITS_S: i64 = 125;
 const PATHS: [Path; 4] = [
     Path::Backup,

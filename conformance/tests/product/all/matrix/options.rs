@@ -30,7 +30,7 @@ const CLASSES: [(&str, &str); 7] = [
     ),
     (
         "it only shapes the output",
-        "html json junit badge baseline verbose history pytest shrink shrink-tries traces target-version update into",
+        "html json junit badge baseline verbose history pytest shrink shrink-tries traces target-version baseline-name change-name update into",
     ),
     (
         "it runs nothing, and so gives no verdict",

@@ -53,10 +53,30 @@ async fn a_wrong_member_outside_recovery_is_a_note_that_only_strict_fails() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_request_and_a_wrong_member_of_a_backup_do_harm() {
     let folder = tempfile::tempdir().unwrap();
-    for (defect, case) in [(REFUSES_PUTS, CAPACITY), (WRONG_BACKUP_TYPE, RESTORE)] {
+    for (defect, case) in [
+        (REFUSES_PUTS, CAPACITY),
+        (
+            WRONG_BACKUP_TYPE,
+            "--case backup-create/says-creating-and-user",
+        ),
+    ] {
         let CommandOutput { status, out, err } = against(RIGHT, defect, folder.path(), case).await;
         assert_eq!(status, Some(1), "{out}{err}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_page_that_ends_one_item_early_is_a_note() {
+    let folder = tempfile::tempdir().unwrap();
+    let ends_early: Defect = |_, _, response, _| {
+        response.get("LastEvaluatedKey")?;
+        response["Count"] = json!(response["Count"].as_u64()? - 1);
+        None
+    };
+    let case = "--case item/pages-count-the-names-of-attributes";
+    let CommandOutput { status, out, err } = against(RIGHT, ends_early, folder.path(), case).await;
+    assert_eq!(status, Some(0), "{out}{err}");
+    assert!(out.contains("; 1 note"), "{out}");
 }
 
 /// The second step expects what the first has returned. The repair of the first makes the same value wrong in the second.

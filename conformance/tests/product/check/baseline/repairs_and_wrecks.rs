@@ -9,7 +9,8 @@ pub(super) type Edit = fn(&Value, &mut Value);
 
 pub(super) const FAITHFUL: Habit = |_, _, _| None;
 pub(super) const UNEDITED: Edit = |_, _| {};
-const ROWS: &str = "--case item/updates-that-do-not-fit-the-item-say-why";
+/// An invalid write that is accepted does no harm, so only a strict gate fails for it.
+const ROWS: &str = "--strict --case item/updates-that-do-not-fit-the-item-say-why";
 
 pub(super) fn rejected(message: &str) -> Option<(u16, Value)> {
     Some((
@@ -77,7 +78,7 @@ async fn an_invalid_write_that_both_accept_hides_no_later_row_and_a_red_can_be_a
         text.contains("ADD ss :n") && text.contains("ITEM-060"),
         "{text}"
     );
-    let id = ROWS.trim_start_matches("--case ");
+    let id = ROWS.trim_start_matches("--strict --case ");
     let text = gate([old, both], &format!("{ROWS} --accept {id},no/such"), 0).await;
     for part in [
         "0 worse, 0 better than the baseline; 1 accepted",
@@ -97,7 +98,12 @@ async fn a_server_error_of_both_hides_no_later_row_and_each_lost_check_is_an_ent
     let both: Habit = |_, request, _| {
         crashes(request).or(accepts(request, &["SET num = size(txt)", "REMOVE pk"]))
     };
-    let text = gate([old, both], "--case item/invalid-expressions-update", 1).await;
+    let text = gate(
+        [old, both],
+        "--strict --case item/invalid-expressions-update",
+        1,
+    )
+    .await;
     assert!(text.starts_with("WORSE: 2 worse"), "{text}");
     assert!(
         text.contains("baseline  HTTP 400 ValidationException: One or more parameter values"),

@@ -177,7 +177,7 @@ async fn rejecting_valid_restores_too_repairs_nothing() {
     let text = |runs: &[CaseResult], known: &Expectations| {
         printed(&report(runs, Some(known), Tier::Wording), Layout::default())
     };
-    assert!(text(&runs_with(&[]).await, &known).contains("repaired"));
+    assert!(text(&runs_with(&[]).await, &known).contains("got better"));
     let worse = runs_with(&[rejects_all]).await;
     let red = text(&worse, &known);
     assert!(

@@ -56,6 +56,7 @@ impl Draw {
         let Some(&table) = self.state().table_names().first() else {
             return;
         };
+        let counted = self.machine.origin.operation;
         let oldest_backup = self.state().existing_backups().first().copied();
         let has_exports = !self.state().exports.is_empty();
         if oldest_backup.is_some() || has_exports {
@@ -80,6 +81,8 @@ impl Draw {
         for operation in restore.into_iter().chain([Await]) {
             self.apply_uncounted(&operation);
         }
+        // These checks must not take the place of further goals.
+        self.machine.origin.operation = counted;
     }
 
     fn send_token(&mut self, operation: Api, table: Name) {
