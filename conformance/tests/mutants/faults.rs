@@ -374,12 +374,7 @@ async fn correct_services_pass() {
 async fn a_finding_names_its_fault_only_if_it_needs_one() {
     let (exact, recovery) = (|_| Choices::exact(), ["backups", "pitr", "imports"]);
     let lost = explore(Defect::KeepsNothing, exact, &ALL_FAULTS[..2], &recovery).await;
-    // A service that begins anew also gives its next table the id of an earlier one.
-    let of_lost = ["every table is lost", "CreateTable has a wrong TableId"];
-    assert_eq!(
-        causes(&lost),
-        of_lost.map(|it| format!("after a clean stop: {it}"))
-    );
+    assert_eq!(causes(&lost), ["after a clean stop: every table is lost"]);
     let forgotten = explore(Defect::ForgetsTokens, exact, &ALL_FAULTS[..1], &recovery).await;
     assert!(
         causes(&forgotten).contains(&"after a clean stop: live table: changed items"),

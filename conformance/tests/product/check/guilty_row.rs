@@ -131,11 +131,7 @@ async fn a_reason_names_the_wait_of_its_case_only_if_the_failure_needs_it() {
             }
             call.forward()
         };
-        let checked = check(
-            hook,
-            "--filter system-backup/there-after-34-days --filter system-backup/deleting-the-table",
-        )
-        .await;
+        let checked = check(hook, "--filter system-backup/").await;
         checked.row("system-backup-expiry")["reason"].to_string()
     };
     let (at_once, after_weeks) = (reason(0).await, reason(20 * 1_440 * MINUTE_US).await);

@@ -80,7 +80,7 @@ async fn of_a_stored_folder_only_the_unshrunk_case_is_replaced() {
             "test_restore_to_point_in_time_lacks_item_with_use_latest_restorable_time.py"
         ]
     );
-    assert!(after.len() == before.len() && after.contains_key("test_backup_missing_items.py"));
+    assert!(after.len() == before.len() + 1 && after.contains_key("test_backup_missing_items.py"));
     assert!(
         after
             .values()

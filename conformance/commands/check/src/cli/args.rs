@@ -136,7 +136,7 @@ pub struct CheckArgs {
     #[arg(long, value_name = "DIR")]
     #[arg(conflicts_with_all = ["baseline_build", "aws", "resume", "replay", "persistent", "explain"])]
     pub pytest: Option<PathBuf>,
-    /// Print expected failures, the notes of a gate and recorded responses in full, too
+    /// Print expected failures and recorded responses in full, too
     #[arg(long, short)]
     pub verbose: bool,
     /// Run the cases in these files, or in the JSON files of a folder and its subfolders

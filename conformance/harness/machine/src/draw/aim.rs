@@ -183,13 +183,14 @@ impl Draw {
         }
         if goal.has_restart() {
             self.machine.check_after_restart();
-            if !goal.must_be_last() {
-                self.make_one_more_of_each();
-                self.machine.check_old_jobs();
-            }
         }
         self.machine.check_changed_settings();
         self.machine.check_live_tables();
+        // This comes last, because its writes could hide what the restart has done to an item.
+        if goal.has_restart() && !goal.must_be_last() {
+            self.make_one_more_of_each();
+            self.machine.check_old_jobs();
+        }
     }
 
     /// Restores the latest existing backup and waits for the result, if its number is at least `first_new_backup`.
