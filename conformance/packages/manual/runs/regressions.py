@@ -26,12 +26,15 @@ def reds_of(output: str) -> set[str]:
 
 @example("results", "peer gate")
 def track_record(shell: Shell, command: Part) -> None:
-    """Each release is red, and the one with its fix has lost that red."""
-    rows = re.findall(r"^\| (\w+ [\d.]+) \| .* \| ([\d.]+|not yet) \| `(.*)` \|$", source(PAGES["results"]), re.M)
+    """Each release is red unless its regression is a note, and the one with its fix has lost that red."""
+    rows = re.findall(r"^\| (\w+ [\d.]+) \| (.*) \| ([\d.]+|not yet) \| `(.*)` \|$", source(PAGES["results"]), re.M)
     require(shell.text(command).removeprefix(f"{PEER} gate ") in [it for *_, it in rows], f"{command}\nis no row")
-    for release, fixed, arguments in rows:
+    for release, what, fixed, arguments in rows:
         name, baseline, change, case = arguments.split()
         require(release == f"{name} {change}", f"the command of {release} gates another release")
+        if what.endswith("This is a note."):
+            require(" note" in gate(shell, arguments, 0), f"{release} has no note")
+            continue
         reds = reds_of(gate(shell, arguments, 1))
         if fixed != "not yet":
             left = reds_of(gate(shell, f"{name} {baseline} {fixed} {case}", (0, 1)))
