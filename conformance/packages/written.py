@@ -1,4 +1,4 @@
-"""Has `check --pytest` write the tests of each measured emulator's failures, and runs them there and on the reference server.
+"""Runs the tests that `check --pytest` writes for each measured emulator, there and on the reference server.
 
 Usage: written.py LOOKBACK OPTION...   The options select the cases.
 EMULATORS names fewer emulators, and KEEP a new folder that keeps the tests.
@@ -13,17 +13,17 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 PEER = Path(__file__).resolve().parents[1] / "peers/peer"
+OUTCOMES = {"skipped": "skipped", "failure": "failed", "error": "erred"}
 
 
 def outcomes(folder: Path, launcher: list[str | Path], endpoint: str) -> dict[str, str]:
-    """Run the tests of a folder behind a launcher, and return for each whether it has passed, failed or been skipped."""
+    """Run the tests of a folder behind a launcher, and return the outcome of each: passed, failed, erred or skipped."""
     report = folder / "outcomes.xml"
     pytest = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"--junitxml={report}", "tests"]
     subprocess.run([*launcher, "env", f"DYNAMODB_ENDPOINT={endpoint}", *pytest], cwd=folder, capture_output=True)
     found = {}
     for test in ElementTree.parse(report).iter("testcase"):
-        tags = {it.tag for it in test}
-        outcome = "skipped" if "skipped" in tags else "failed" if "failure" in tags else "erred" if "error" in tags else "passed"
+        outcome = next((OUTCOMES[it.tag] for it in test if it.tag in OUTCOMES), "passed")
         # A flaky test runs several times, and one failure shows its defect.
         name = test.attrib["classname"]
         found[name] = "failed" if found.get(name) == "failed" else outcome
@@ -55,11 +55,14 @@ def wrong_tests(lookback: str, emulator: str, options: list[str]) -> list[str]:
         on_emulator = outcomes(folder, [PEER, "run", emulator, "--port", "0", "--"], "{endpoint}")
         on_model = outcomes_on_the_model(lookback, folder)
         # The model has no PartiQL, which such a test says.
-        needs_partiql = {f"tests.{it.stem}" for it in folder.glob("tests/test_*.py") if "require_partiql(" in it.read_text()}
+        files = folder.glob("tests/test_*.py")
+        needs_partiql = {f"tests.{it.stem}" for it in files if "require_partiql(" in it.read_text()}
     print(f"{emulator}: {len(on_emulator)} tests", flush=True)
     wrong = [f"{name} has {it} on {emulator}" for name, it in on_emulator.items() if it != "failed"]
-    is_right = {name: it == ("skipped" if name in needs_partiql else "passed") for name, it in on_model.items()}
-    return wrong + [f"{name}, of {emulator}, has {on_model[name]} on the model" for name in on_model if not is_right[name]]
+    for name, outcome in on_model.items():
+        if outcome != ("skipped" if name in needs_partiql else "passed"):
+            wrong.append(f"{name}, of {emulator}, has {outcome} on the model")
+    return wrong
 
 
 def main() -> int:

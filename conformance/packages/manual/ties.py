@@ -8,6 +8,7 @@ from .pages import INSTALL_BUILD, PAGES, ROOT, USE_BUILD, Part, block, blocks, r
 
 PACKAGES = "conformance/packages/test"
 WHEEL = "./conformance/packages/python"
+GUIDE_TEST = "conformance/tests/clients/gate_guide.py"
 RUST_TEST = "conformance/rehearsal/tests/rehearsal/disaster.rs"
 OWN_STORE = "sim/examples/own_store/store.rs"
 REPLAY = "--test recordings -- --ignored --nocapture"
@@ -36,6 +37,9 @@ def installation(requirements: list[str], part: Part) -> str:
             tests.add(_has(PACKAGES, "s/.*LOOKBACK_PROGRAMS=[^ ]* pip install ", part))
         elif name == "pytest":
             tests.add(_has(PACKAGES, " pytest ", part))
+        elif name.startswith("ministack=="):
+            # The guide repairs a defect of one release, which need not be the measured one.
+            tests.add(_has(GUIDE_TEST, f'RELEASE = "{name.removeprefix("ministack==")}"', part))
         else:
             pinned = f'package="{name}"' if "==" in name else f'package="{name}=='
             tests.add(_has("conformance/peers/peer", pinned, part))
