@@ -49,8 +49,26 @@ def control(url: str, name: str, body: Any = None, method: str = "POST") -> Any:
         return json.load(response)
 
 
-def definitions(file: Path) -> set[str]:
-    return {it.name for it in ast.parse(file.read_text()).body if isinstance(it, ast.FunctionDef)}
+def names(code: ast.AST) -> set[str]:
+    """The names that code reads, and its parameters, which may be fixtures."""
+    nodes = list(ast.walk(code))
+    return {it.id for it in nodes if isinstance(it, ast.Name)} | {it.arg for it in nodes if isinstance(it, ast.arg)}
+
+
+@functools.cache
+def helpers() -> dict[str, set[str]]:
+    """Each function of the helpers, with the names that it uses."""
+    return {it.name: names(it) for it in ast.parse(HELPERS.read_text()).body if isinstance(it, ast.FunctionDef)}
+
+
+@functools.cache
+def helpers_of(file: Path) -> set[str]:
+    """The helpers that a test imports, and those that they use."""
+    imports = [it for it in ast.parse(file.read_text()).body if isinstance(it, ast.ImportFrom)]
+    used = {name.name for it in imports for name in it.names} & set(helpers())
+    while more := {name for it in used for name in helpers()[it] if name in helpers()} - used:
+        used |= more
+    return used
 
 
 class Service:
@@ -105,21 +123,24 @@ class Proof:
         service = self.services[mutant if "mutant" in setting else setting]
         monkeypatch.setenv("AWS_ENDPOINT_URL", service.url)
         monkeypatch.setenv("DYNAMODB_ENDPOINT", "aws" if setting == "aws" else service.url)
+        shared = sys.modules["lookback_helpers"]
         if setting == "aws":
-            assert request.module.client("dynamodb").meta.endpoint_url == service.url
+            assert shared.client("dynamodb").meta.endpoint_url == service.url
         # A real clock, on which sleeping takes no time.
         if "plain" in setting:
-            monkeypatch.setattr(request.module, "movable_clock", lambda: None)
+            for module in (shared, request.module):
+                monkeypatch.setattr(module, "movable_clock", lambda: None, raising=False)
         if "plain" in setting or setting == "aws":
             clock = types.SimpleNamespace(sleep=service.advance, time=service.advance)
-            monkeypatch.setattr(request.module, "time", clock)
+            for module in (shared, request.module):
+                monkeypatch.setattr(module, "time", clock, raising=False)
         before, service.slept_s = service.contents(), 0
         if setting in FAULTS:
             control(service.url, "faults", FAULTS[setting])
         yield
         if setting in FAULTS:
             control(service.url, "faults", method="DELETE")
-        if "plain" in setting and not hasattr(request.module, "wait_until_restorable"):
+        if "plain" in setting and "wait_until_restorable" not in helpers_of(request.path):
             assert service.slept_s <= SLEEP_S_MAX
         # A mutant may keep tables and backups of its own.
         assert setting in ("mutant", "plain mutant", "undeletable") or service.contents() == before
@@ -158,11 +179,10 @@ def write(lookback: str, folder: Path, mutant: str, case: str, url: str) -> list
 
 def with_every_helper(files: list[Path], whole: list[Path]) -> list[Path]:
     """The whole cases to run beside these files."""
-    unused = definitions(HELPERS).difference(*map(definitions, files))
+    unused = set(helpers()).difference(*map(helpers_of, files))
     chosen = []
     for file in sorted(whole, key=lambda it: ("_own_" not in it.name, it.stat().st_size)):
-        text = file.read_text()
-        used = {it for it in unused if f"\ndef {it}(" in text}
+        used = unused & helpers_of(file)
         unused -= used
         chosen += [file] if used or "_own_" in file.name or os.environ.get("MUTANTS") == "all" else []
     assert not unused, f"no test uses {unused}"
@@ -175,7 +195,7 @@ def main(lookback: str, folder: Path, mutants: list[list[str]]) -> bool:
     with ThreadPoolExecutor(2) as pool:
         files = [file for written in pool.map(lambda it: write(lookback, folder, *it), mutants) for file in written]
     if os.environ.get("MUTANTS", "") in ("", "all"):
-        files += with_every_helper(files, list(folder.glob("whole/*.py")))
+        files += with_every_helper(files, list(folder.glob("whole/test_*.py")))
     services = {name: Service(url) for name, _, url in mutants}
     with contextlib.ExitStack() as stack:
         for name, options in SERVERS.items():

@@ -110,10 +110,10 @@ fn file(name: &str, paragraphs: &[String], body: &TestBody, runs: u16) -> String
     if !body.settings.is_empty() {
         head += &format!("\n{}", body.settings);
     }
-    // A linter takes an imported fixture for an unused name, which the parameter then hides.
+    // A linter takes an imported fixture for an unused name, which the parameter then hides. Sorted imports would take a line for each helper.
     format!(
         "\"\"\"A regression test that Lookback has written. Set {ENDPOINT_VARIABLE} to the URL of your emulator.\"\"\"\n\n\
-         # ruff: noqa: F401, F811\n{head}\n\n{test}"
+         # ruff: noqa: F401, F811\n# isort: skip_file\n{head}\n\n{test}"
     )
 }
 

@@ -361,7 +361,7 @@ def read_export(s3: Client, export: Any, parse: Any = json.loads) -> dict[str, A
     if "times" in parts:
         times = {k: it for k, it in summary.get("json", {}).items() if k.endswith("Time") and isinstance(it, str)}
         found["times"] = {
-            k: datetime.datetime.fromisoformat(it.replace("Z", "+00:00")).timestamp() for k, it in times.items()
+            k: datetime.datetime.fromisoformat(re.sub("Z$", "+00:00", it)).timestamp() for k, it in times.items()
         }
     if parts & {"files", "files_text", "sums", "encryption", "wrong"}:
         manifest = objects.get(folder + "manifest-files.json", {})

@@ -16,6 +16,8 @@ pub const MODULE: &str = "lookback_helpers";
 const PART_SEPARATOR: &str = "\n\n\n";
 const HELPERS_PY: &str = include_str!("helpers.py");
 const FAULTS_PY: &str = include_str!("faults.py");
+/// pytest does not put the folder of a test on the path if that folder is a package, or with `--import-mode=importlib`.
+const EXTEND_PATH: &str = "sys.path.append(os.path.dirname(__file__))";
 const QUOTES: &str = "\"\"\"";
 
 /// The text of the file, and its last line. Users may edit the file, and that line still says which tests it serves.
@@ -106,6 +108,7 @@ pub fn is_defined(name: &str) -> bool {
 /// The import lines of a test: those of other modules, and then that of the helpers.
 pub fn imports(test: &str) -> String {
     let mut names = identifiers(test);
+    names.extend(identifiers(EXTEND_PATH));
     // pytest looks for a fixture in the file of the test, also if only another fixture needs it.
     names.insert("prefix".to_owned());
     if names.contains("other_region_ddb") {
@@ -120,8 +123,8 @@ pub fn imports(test: &str) -> String {
     if of_helpers.lines().count() == 1 {
         of_helpers = of_helpers.replace(['(', ')'], "");
     }
-    let groups = other_imports(&names, test).into_iter().chain([of_helpers]);
-    Vec::from_iter(groups).join("\n")
+    let groups = other_imports(&names, test);
+    format!("{}\n{EXTEND_PATH}\n{of_helpers}", groups.join("\n"))
 }
 
 /// The import lines of `helpers.py` for `names`, in their groups. A submodule is imported only if `code` uses it.
@@ -137,6 +140,12 @@ fn other_imports(names: &BTreeSet<String>, code: &str) -> Vec<String> {
     };
     let groups = head
         .split("\n\n")
-        .map(|group| String::from_iter(group.lines().filter(is_used).map(|it| format!("{it}\n"))));
-    groups.filter(|it| !it.is_empty()).collect()
+        .map(|group| Vec::from_iter(group.lines().filter(is_used)));
+    let mut groups = Vec::from_iter(groups.filter(|it| !it.is_empty()));
+    // The helpers themselves do not need this module. The first group is the standard library, of which every test uses `os`.
+    if let Some(standard) = groups.first_mut() {
+        standard.push("import sys");
+        standard.sort_by_key(|it| (it.starts_with("from "), *it));
+    }
+    Vec::from_iter(groups.iter().map(|it| it.join("\n") + "\n"))
 }
