@@ -28,7 +28,7 @@ pub struct BuildNames {
         long,
         value_name = "TEXT",
         requires = "baseline_build",
-        hide_short_help = true
+        help_heading = "Names in reports"
     )]
     pub baseline_name: Option<String>,
     /// What reports call the build that is compared with the baseline [default: its program or its URL]
@@ -36,7 +36,7 @@ pub struct BuildNames {
         long,
         value_name = "TEXT",
         requires = "baseline_build",
-        hide_short_help = true
+        help_heading = "Names in reports"
     )]
     pub change_name: Option<String>,
 }
