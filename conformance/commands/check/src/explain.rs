@@ -129,7 +129,7 @@ fn write_outline(script: &mut ShellScript, case: &Case, has_faults: bool) {
     };
     script.comment(&format!(
         "{why}, so this script runs Lookback.\n\
-         If the case fails, give the script `--pytest DIR`, which writes a short standalone test. Its steps:"
+         If the case fails, give the script `--pytest DIR`, which writes a short pytest file. Its steps:"
     ));
     for step in case.written_steps() {
         script.comment(&format!("  {step}"));

@@ -53,7 +53,7 @@ def first_screen(shell: Shell, sample: Part) -> None:
     shell.compare(gate(shell, "ministack 1.5.33 1.6.4", 1), sample)
 
 
-@example("results", "ministack --persistent")
+@example("results", "ministack 1.5.33 --persistent")
 def defects_under_faults(shell: Shell, ministack: Part, dynalite: Part, roto: Part) -> None:
     """Each command writes the tests of its rows. A race may be won."""
     rows = re.findall(r"^\| (\w+) \| ([^|]+) \| (\d+) \|$", source(PAGES["results"]), re.M)

@@ -1,4 +1,4 @@
-//! `check --pytest`: shrinks the failures of a run, and writes each as a standalone test.
+//! `check --pytest`: shrinks the failures of a run, and writes each as a pytest file.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
@@ -55,7 +55,7 @@ pub fn hint(args: &CheckArgs, report: &Report) -> Option<String> {
         false => ", or --verbose for the requests and the sources",
     };
     Some(format!(
-        "hint: add{selector} --pytest tests/ for a short standalone test{details}\n"
+        "hint: add{selector} --pytest tests/ for a short pytest file{details}\n"
     ))
 }
 

@@ -131,7 +131,7 @@ fn case_entry(
                 }
             }
             (copyable("Repeat it", &format!("Copy the command that repeats {}", case.id), &case.repeat))
-            @if case.failure.is_some() { p.quiet { "Add " code { "--pytest tests/" } " for a short standalone test, and leave out any baseline." } }
+            @if case.failure.is_some() { p.quiet { "Add " code { "--pytest tests/" } " for a short pytest file, and leave out any baseline." } }
             @if let Some(reason) = &case.expected { p { b { "Known as " } (reason) } }
             @if let Some(reason) = case.why() { p { b { "Because " } (reason) } }
             @for change in case.change_lines() { p { b { "Changed " } (change) } }
