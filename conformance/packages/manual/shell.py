@@ -38,7 +38,8 @@ FIGURES = r" *(?<![\w.-])\+?\d[\d,.]*(?![\w-])"
 
 def environment(endpoint: str) -> dict[str, str]:
     """Return this process's variables, with this Python's programs first, and with `endpoint` in place of AWS."""
-    return {name: value for name, value in os.environ.items() if not name.startswith("AWS_")} | {
+    # Where CI is set, Lookback wraps its lines for a log, and the pages show them unwrapped.
+    return {name: value for name, value in os.environ.items() if not name.startswith("AWS_") and name != "CI"} | {
         "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
         "AWS_ENDPOINT_URL": endpoint,
         "AWS_ACCESS_KEY_ID": ACCOUNT,
