@@ -6,7 +6,7 @@ if ! [[ $SHARD =~ ^[0-9]+/[1-9][0-9]*$ ]] || [ "${SHARD%/*}" -ge "${SHARD#*/}" ]
   exit 2
 fi
 mkdir -p "$REPORTS"
-rm -f "$REPORTS/matched"
+rm -f "$REPORTS/matched" "$REPORTS"/{failed,output}-*.log
 : >"$RESULTS"
 
 # tree_state: names the commit, with whatever is not committed.
@@ -30,12 +30,15 @@ resume() {
 # step NAME COMMAND...: runs it under a heading, and notes how it ended and how long it took. Steps overlap, so their
 # CPU time says more about their cost than their wall time.
 step() {
-  local name="$1" status=0 times wall user system result=pass note=""
+  local name="$1" status=0 times wall user system result=pass note="" log="$REPORTS/output-${1//\//-}.log"
   shift
   printf '\n=== %s\n    %s\n\n' "$name" "$*"
-  { times="$(TIMEFORMAT='%0R %0U %0S' && { time "$@" >&3 2>&4 3>&- 4>&-; } 2>&1)" || status=$?; } 3>&1 4>&2
+  { times="$(TIMEFORMAT='%0R %0U %0S' && { time "$@" > >(exec tee "$log" >&3 2>&4) 2>&1 3>&- 4>&-; } 2>&1)" || status=$?; } 3>&1 4>&2
   read -r wall user system <<<"$times"
-  [ "$status" -eq 0 ] || result=FAIL note=" (status $status)"
+  if [ "$status" -ne 0 ]; then
+    result=FAIL note=" (status $status)"
+    printf '%s\n%s\n' "$name" "$log" >"$REPORTS/failed-${name//\//-}.log"
+  fi
   printf '%s  %5d s  %5d s of CPU  %s%s\n' "$result" "$wall" $((user + system)) "$name" "$note" >>"$RESULTS"
   STEP_STATUS="$status"
 }
@@ -84,11 +87,25 @@ together() {
   BESIDE=()
 }
 
+# ends_of_failures: a reader of a long log looks at its end, and the output of a failed section may lie far before that.
+ends_of_failures() {
+  local record name log
+  for record in "$REPORTS"/failed-*.log; do
+    [ -e "$record" ] || continue
+    { read -r name && read -r log; } <"$record"
+    printf '\n=== The end of the failed section: %s\n\n' "$name"
+    tail -n 30 "$log"
+  done
+}
+
 summary() {
   printf '\n=== Summary\n\n'
   cat "$RESULTS"
   printf '\n%d s in all\n' "$SECONDS"
-  if grep -q '^FAIL' "$RESULTS"; then exit 1; fi
+  if grep -q '^FAIL' "$RESULTS"; then
+    ends_of_failures
+    exit 1
+  fi
   [ -e "$REPORTS/matched" ] || { echo "no section's name matches $ONLY" >&2; exit 2; }
   exit 0
 }
