@@ -75,6 +75,9 @@ pub struct Finding {
     /// Reports leave it out.
     #[serde(skip)]
     pub aspect: Aspect,
+    /// Whether it only shows that a page has ended elsewhere, which loses nothing. Reports leave it out.
+    #[serde(skip)]
+    pub is_of_page_size: bool,
     /// For a field that differs from the reference model's. Reports leave it out.
     #[serde(skip)]
     pub assertion: Option<Arc<Assertion>>,
@@ -311,6 +314,7 @@ impl Finding {
             items: Vec::new(),
             parts: Arc::default(),
             aspect: Aspect::default(),
+            is_of_page_size: false,
             assertion: None,
             plainer: None,
             told: None,

@@ -20,7 +20,7 @@ const ITEM_DEPTH: usize = 2;
 /// In an address, the name of a field of the response comes after [`RESPONSE`] and `body`.
 const FIELD_POSITION: usize = 2;
 /// The fields by which a read asks for something else than the items as its table or index holds them.
-const SELECTORS: [&str; 9] = [
+const SELECTORS: [&str; 10] = [
     "AttributesToGet",
     "ExclusiveStartKey",
     "FilterExpression",
@@ -30,6 +30,7 @@ const SELECTORS: [&str; 9] = [
     "ProjectionExpression",
     "ScanFilter",
     "Segment",
+    "Statement",
 ];
 
 /// Whether the body of a read asks for a result set.
@@ -57,12 +58,10 @@ pub(super) fn add(
     is_incidental: bool,
 ) {
     let exchange = trail.exchanges.get(&finding.step.position);
-    // A page that ends elsewhere loses nothing, because its cursor leads to the rest.
-    let is_of_page_size = finding.pointer() == Some("/Count") && exchange.is_some_and(has_cursor);
     let defect = |part| RunDefect {
         finding: finding.clone(),
         part,
-        tier: if is_of_page_size {
+        tier: if finding.is_of_page_size {
             Tier::Behaviour
         } else {
             tier
@@ -131,11 +130,6 @@ fn is_of_result_set(finding: &Finding, exchange: Option<&TrailExchange>) -> bool
         }
         _ => false,
     }
-}
-
-fn has_cursor(exchange: &TrailExchange) -> bool {
-    let body = exchange.json().unwrap_or_default();
-    body.get("LastEvaluatedKey").is_some_and(Value::is_object)
 }
 
 /// Whether Count only repeats what the result set shows, as far as that is known.

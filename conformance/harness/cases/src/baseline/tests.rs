@@ -142,6 +142,32 @@ fn a_repaired_path_may_uncover_what_its_source_has_wrong() {
 }
 
 #[test]
+fn only_a_sound_page_may_have_another_size() {
+    let expectation = json!({ "body": { "Count": 2 } });
+    let cursor = json!({ "pk": { "S": "a" } });
+    for (page, is_of_page_size) in [
+        (
+            json!({ "Count": 1, "Items": [cursor], "LastEvaluatedKey": cursor }),
+            true,
+        ),
+        (json!({ "Count": 1, "LastEvaluatedKey": cursor }), true),
+        (
+            json!({ "Count": 1, "Items": [], "LastEvaluatedKey": cursor }),
+            false,
+        ),
+        (json!({ "Count": 1, "Items": [cursor] }), false),
+        (
+            json!({ "Count": 1, "Items": [{ "LastEvaluatedKey": { "S": "a" } }] }),
+            false,
+        ),
+    ] {
+        let (_, findings) = response_of(&expectation, 200, &page);
+        let flags = Vec::from_iter(findings.iter().map(|it| it.is_of_page_size));
+        assert_eq!(flags, [is_of_page_size], "{page}");
+    }
+}
+
+#[test]
 fn a_query_is_compared_only_after_scans_that_agree() {
     let query = Read {
         by: ReadBy::Query,

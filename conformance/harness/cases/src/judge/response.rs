@@ -79,7 +79,17 @@ pub fn findings(expectation: &Expectation, answer: &Answer) -> Vec<Finding> {
         let rejection = statement_errors(answer).into_iter().flatten().next();
         findings.extend(rejection.map(|it| Finding::new(Place::Error, operation, Got::Reply(it))));
     }
+    for finding in &mut findings {
+        finding.is_of_page_size = finding.pointer() == Some("/Count") && is_sound_page(answer);
+    }
     findings
+}
+
+/// Whether a response has a cursor, which leads to the other items, and counts the items that it has.
+fn is_sound_page(answer: &Answer) -> bool {
+    let items = answer.at("/Items").and_then(Value::as_array);
+    answer.at("/LastEvaluatedKey").is_some_and(Value::is_object)
+        && items.is_none_or(|it| answer.at("/Count") == Some(&it.len().into()))
 }
 
 /// For each statement of a BatchExecuteStatement, its error. That operation reports them with HTTP 200.

@@ -117,15 +117,8 @@ fn has_wrong_items(finding: &Finding, all: &[&Finding]) -> bool {
     };
     finding.shows_wrong_items()
         && !is_explained
-        && !counts_short_page(finding, all)
+        && !finding.is_of_page_size
         && !finding.harm().is_some_and(Harm::is_outage)
-}
-
-/// Whether a finding only shows that a page has ended elsewhere. Its cursor leads to the other items.
-fn counts_short_page(finding: &Finding, all: &[&Finding]) -> bool {
-    let of_step = all.iter().filter(|it| it.step == finding.step);
-    let mut responses = of_step.filter_map(|it| it.response.as_deref());
-    finding.pointer() == Some("/Count") && responses.any(|it| it.contains("\"LastEvaluatedKey\""))
 }
 
 /// Whether a finding only shows that an expired item is still in its table, as on any service without a working time to live.
