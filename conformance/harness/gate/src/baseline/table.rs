@@ -9,6 +9,9 @@
 //!
 //! A loss is never paid for by a repair, whether it is that of an item, an attribute or an element. No row pays for another. What is wrong as a whole is wrong in every place below it: a build that lacks an item is not right
 //! about its attributes, and one that accepts an invalid request is not right about the message.
+//!
+//! The wrong items of a broken recovery are counted only if both builds have given it the same source. A restore that includes later
+//! writes has more of them once its source no longer loses those writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -302,12 +305,19 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
         let has_wrong_set = self
             .places(other)
             .any(|(_, it)| it.row == BaselineRow::ResultSet);
+        let has_repaired_source = self.places(other).any(|(address, it)| {
+            it.row == BaselineRow::Derived
+                && own.wrong.get(address).is_none_or(|own| own.row != it.row)
+        });
+        let was_broken = self.places_of_items(other).next().is_some();
         let is_regression =
             |respect, (address, wrong): &ComparedPlace<'a, T, D>| match (respect, wrong.row) {
                 (Respect::Losses, row) => self.is_lost_beside(other, address, row),
                 _ if self.is_wrong_at(other, address) => false,
-                (Respect::WrongItems, BaselineRow::Item { .. })
-                | (Respect::ResultSet, BaselineRow::ResultSet) => true,
+                (Respect::WrongItems, BaselineRow::Item { .. }) => {
+                    !(was_broken && has_repaired_source)
+                }
+                (Respect::ResultSet, BaselineRow::ResultSet) => true,
                 (Respect::Fields, BaselineRow::Derived) => !has_repair,
                 // An error in place of a wrong result set loses nothing that was right.
                 (Respect::Fields, BaselineRow::Field) => !(address.is_empty() && has_wrong_set),
