@@ -10,6 +10,7 @@ mod conditions;
 mod faults;
 mod key_conditions;
 mod lexical;
+mod partiql;
 mod path;
 mod projections;
 mod spelling;
@@ -23,11 +24,12 @@ pub type Place = (&'static str, Value);
 /// Generates the cases of one kind of expression.
 type Generator = fn() -> Vec<Place>;
 
-const KINDS: [(&str, Generator); 8] = [
+const KINDS: [(&str, Generator); 9] = [
     ("faults", faults::places),
     ("conditions", conditions::of_writes),
     ("filters", conditions::of_reads),
     ("key-conditions", key_conditions::places),
+    ("partiql", partiql::places),
     ("projections", projections::places),
     ("reserved-words", lexical::with_reserved_words),
     ("updates", updates::places),
@@ -35,7 +37,7 @@ const KINDS: [(&str, Generator); 8] = [
 ];
 
 /// The kinds of expression.
-pub fn kinds() -> [&'static str; 8] {
+pub fn kinds() -> [&'static str; KINDS.len()] {
     KINDS.map(|(name, _)| name)
 }
 

@@ -100,7 +100,10 @@ impl Finding {
                 let is_time = pointer.ends_with("/at_s") || pointer.ends_with("/at_us");
                 pointer.is_empty() || (EXPORT_FIELDS.contains(&top_level_field) && !is_time)
             }
-            StepKind::Pages(operation) => reads_items(operation),
+            StepKind::Pages(operation) => reads_items(operation) || is_statement(operation),
+            StepKind::Call(operation) if is_statement(operation) => {
+                top_level_field == "Items" || pointer.split('/').nth(3) == Some("Item")
+            }
             StepKind::Call(operation) if reads_items(operation) => match &self.wanted {
                 Wanted::Pattern(it) | Wanted::Operator(_, it) if pointer.is_empty() => {
                     json_mentions_any(&it.json, &ITEM_FIELDS)
@@ -110,6 +113,10 @@ impl Finding {
             _ => false,
         }
     }
+}
+
+fn is_statement(operation: &str) -> bool {
+    Access::of(operation) == Access::Statement
 }
 
 pub(crate) fn reads_items(operation: &str) -> bool {

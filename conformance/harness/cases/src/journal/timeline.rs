@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use super::{Fact, Journal};
 use crate::case::fault::Fault;
-use crate::finding::StepId;
+use crate::finding::{StepId, StepKind};
 use crate::json::{Json, body_of};
 use crate::program::{Action, Program};
 use crate::story::{S3File, StoryClock};
@@ -134,12 +134,16 @@ impl TimelineEntry<'_> {
     }
 
     pub fn is_read(&self) -> bool {
-        self.request.is_some_and(|it| retry::is_read(&it.operation))
+        // A SELECT shows itself as a read by its pages.
+        let has_pages = matches!(self.step.kind, StepKind::Pages(_));
+        self.request
+            .is_some_and(|it| has_pages || retry::is_read(&it.operation))
     }
 
     /// Whether it writes items, to a table or to a file that may be imported.
     pub fn is_write(&self) -> bool {
-        self.upload.is_some() || self.request.is_some_and(|it| writes_items(&it.operation))
+        let may_write = self.request.is_some_and(|it| writes_items(&it.operation));
+        self.upload.is_some() || (may_write && !self.is_read())
     }
 
     /// Whether it is a restart, or a call during which the service is stopped and started again.

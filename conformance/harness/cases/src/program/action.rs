@@ -164,7 +164,11 @@ impl Action {
     }
 
     pub fn access(&self) -> Option<Access> {
-        self.operation().map(Access::of)
+        Some(match self.operation().map(Access::of)? {
+            // Only a SELECT has pages.
+            Access::Statement if matches!(self, Self::Pages(_)) => Access::ItemRead,
+            access => access,
+        })
     }
 
     pub fn writes_items(&self) -> bool {

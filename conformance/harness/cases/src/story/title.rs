@@ -281,7 +281,9 @@ fn title_of_empty_list(finding: &Finding) -> Option<String> {
 
 /// The title of wrong items in a response, if the operation that has returned them is itself to blame.
 fn title_of_returned_items(finding: &Finding) -> Option<String> {
-    let has_wrong_items = wrong_field_of_response(finding).is_some() && is_about_items(finding);
+    let has_pages = matches!(finding.step.kind, StepKind::Pages(_));
+    let is_of_response = has_pages || wrong_field_of_response(finding).is_some();
+    let has_wrong_items = is_of_response && is_about_items(finding);
     (has_wrong_items && finding.blamed == Blamed::Step)
         .then(|| format!("{} returns wrong items", finding.operation()))
 }

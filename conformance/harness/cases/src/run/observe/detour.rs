@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use lookback_client::access::Access;
 use lookback_client::body::item_writes;
 use lookback_client::{RawAnswer, Request};
 use serde_json::Value;
@@ -81,7 +82,10 @@ async fn past_write_of_items(
         return Err(stop);
     }
     if session.transcript().is_none() {
-        return past_rejected_write(session, call, stop).await;
+        return match Access::of(&call.call) {
+            Access::Statement => past_rejected_statement(session, stop),
+            _ => past_rejected_write(session, call, stop).await,
+        };
     }
     let sent = session.calls.last_request().map_or(&[][..], |it| &it.body);
     let names_arn = String::from_utf8_lossy(sent).contains(":table/");
@@ -140,6 +144,26 @@ async fn past_rejected_write(
     }
     session.calls.last_exchange = exchange;
     Err(stop)
+}
+
+/// A service knows some of PartiQL's grammar, so one rejected statement must not hide the others. Its effect is not known without a
+/// parser, so the case goes on with its next statement.
+fn past_rejected_statement(session: &mut Session<'_>, stop: Stop) -> Result<(), Stop> {
+    let (Stop::Fail(findings), &[index]) = (&stop, session.at.path.as_slice()) else {
+        return Err(stop);
+    };
+    let later = session.env.program.steps.iter().enumerate().skip(index + 1);
+    let is_rejected = findings.0.iter().any(Finding::is_wrong_rejection);
+    let until_next = later.take_while(|(_, it)| it.access() != Some(Access::Statement));
+    let (reads, others): (Vec<_>, Vec<_>) =
+        until_next.partition(|(_, it)| it.access() == Some(Access::ItemRead));
+    if !is_rejected || !others.is_empty() {
+        return Err(stop);
+    }
+    let positions = reads.iter().map(|(index, _)| format!("steps/{index}"));
+    session.attempt.plan.omitted.extend(positions);
+    session.record_mismatch(findings.clone());
+    Ok(())
 }
 
 /// The name and the definition of a table that the case has created.

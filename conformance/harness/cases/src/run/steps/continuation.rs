@@ -1,10 +1,11 @@
 //! Whether a case can go on after a step has failed, and with which values.
 
 use lookback_client::Request;
+use lookback_client::access::Access;
 use serde_json::Value;
 
 use super::files::into_answer;
-use crate::finding::{Finding, Tier, reads_items};
+use crate::finding::{Finding, Tier};
 use crate::json::{Json as _, anywhere};
 use crate::program::Action;
 use crate::run::Answer;
@@ -110,7 +111,11 @@ fn has_transient_status(value: &Value) -> bool {
 /// Whether a step is read-only.
 pub fn is_read(step: &Action) -> bool {
     match step.operation() {
-        Some(name) => reads_items(name) || name.starts_with("Describe") || name.starts_with("List"),
+        Some(name) => {
+            step.access() == Some(Access::ItemRead)
+                || name.starts_with("Describe")
+                || name.starts_with("List")
+        }
         None => matches!(
             step,
             Action::Items(_) | Action::Objects(_) | Action::Object(_) | Action::Let(_)
