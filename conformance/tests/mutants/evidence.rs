@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use libtest_mimic::Trial;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::{Expectations, Standing};
-use lookback_cases::finding::{Blamed, Insight, RecoveryPath};
+use lookback_cases::finding::{Blamed, Finding, Insight, RecoveryPath};
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_check::report::{Outcome, Report, RunInfo, TargetReport, paths, terminal};
 use lookback_explore::judge::recovery::RecoverySummary;
@@ -408,6 +408,28 @@ fn errors_of_statements_are_rejections(corpus: &Corpus) {
     assert_eq!(cell(corpus, &results, "backup"), "right data, in part");
 }
 
+/// The service rejects each statement with SET, and acknowledges the others without any effect.
+fn a_rejected_statement_hides_no_other(corpus: &Corpus) {
+    let service = mutant("", "").on("ExecuteStatement").handles(|_, call| {
+        match call.text("Statement").to_uppercase().contains(" SET ") {
+            true => Reply::error("ValidationException", "not understood"),
+            false => Reply::ok(json!({ "Items": [] })),
+        }
+    });
+    let cases = ["write", "select"].map(|it| case(corpus, &format!("item/valid-partiql-{it}")));
+    let results = judge(&service, &cases);
+    let steps_where = |result, holds: fn(&Finding) -> bool| {
+        let findings = findings(result).into_iter().filter(|it| holds(it));
+        Vec::from_iter(findings.filter_map(|it| it.step.index))
+    };
+    let rejected = steps_where(&results[0], Finding::is_wrong_rejection);
+    let wrong = steps_where(&results[0], Finding::shows_wrong_items);
+    assert!(rejected.len() > 30, "{}", summary(&results[0]));
+    assert!(wrong.iter().max() > rejected.iter().min());
+    assert!(rejected.iter().all(|it| !wrong.contains(&(it + 1))));
+    assert!(steps_where(&results[1], Finding::shows_wrong_items).len() > 100);
+}
+
 fn a_row_names_only_its_own_reasons(corpus: &Corpus) {
     let service: crate::model::Behaviour = Arc::new(|model, call| match call.operation() {
         _ if call.has("AttributeUpdates") || call.has("IncrementalExportSpecification") => {
@@ -492,6 +514,7 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             a_rejection_on_weak_evidence_is_no_wrong_data,
         ),
         ("rejected-write", a_rejected_write_explains_no_other_loss),
+        ("rejected-statement", a_rejected_statement_hides_no_other),
         ("statements", errors_of_statements_are_rejections),
         (
             "explore",
