@@ -485,7 +485,7 @@ fn explore_blames_the_restore_of_a_table_that_is_used_on(_: &Corpus) {
 
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     type Check = fn(&Corpus);
-    let checks: [(&str, Check); 16] = [
+    let checks: [(&str, Check); 17] = [
         (
             "between-readings",
             blame_follows_what_has_happened_between_two_readings,

@@ -36,7 +36,7 @@ enum Missing {
 
 /// The clauses, by the start of their ids, that are themselves about whether something exists or is shown. Its absence is then what
 /// their sources are weak about, and no loss.
-const CLAUSES_ABOUT_EXISTENCE: [(&str, Missing); 9] = [
+const CLAUSES_ABOUT_EXISTENCE: [(&str, Missing); 11] = [
     // A failed import may leave no table.
     ("IMPORT-", Missing::Table),
     // A table that is still being restored.
@@ -44,6 +44,8 @@ const CLAUSES_ABOUT_EXISTENCE: [(&str, Missing); 9] = [
     // What another region shows.
     ("RESTORE-033", Missing::Table),
     ("RESTORE-033", Missing::Backup),
+    ("RESTORE-042", Missing::Table),
+    ("RESTORE-042", Missing::Backup),
     ("VALIDATION-011", Missing::Table),
     // An ARN that the case has edited.
     ("VALIDATION-010", Missing::Backup),

@@ -27,6 +27,7 @@ fn values() -> Vec<Value> {
     vec![
         json!(7), json!(-0.25), json!({ "N": "12345678901234567890123456789012345678" }), json!(true), json!(null),
         json!("it's"), json!(""), json!("é😀"), json!("a, b = ? WHERE c AND {d: [e]} SET \"f\""), json!({ "B": "AQI=" }),
+        json!("a returning guest may remove it from where it is set"),
         json!([1, "a", true]), json!([]), json!({ "a": 1, "b": { "c": ["d"] } }), json!({}),
         json!({ "SS": ["a", "b"] }), json!({ "NS": ["1", "4.5"] }), json!({ "BS": ["AQ=="] }), json!([4, { "SS": ["a"] }]),
     ]
@@ -64,11 +65,12 @@ fn actions() -> Vec<(&'static str, Value, Value)> {
 
 /// Further conditions that hold for [`attributes`], with their values.
 #[rustfmt::skip]
-fn conditions() -> [(&'static str, Value); 8] {
+fn conditions() -> [(&'static str, Value); 10] {
     [
         ("num = ?", json!([5])), ("txt <> ?", json!(["new"])), ("tags = ?", json!([{ "SS": ["ripe", "red"] }])),
         ("attribute_exists(flag)", json!([])), ("attribute_not_exists(fresh)", json!([])), ("fresh IS MISSING", json!([])),
         ("flag IS BOOL", json!([])), ("NOT begins_with(txt, ?)", json!(["z"])),
+        ("num = 5\nAND\tflag = true", json!([])), ("txt <> ? AND num = 5", json!(["Straße"])),
     ]
 }
 
