@@ -6,14 +6,14 @@
 //! | returns wrong data, or accepts a write that the stored data forbids | harm | note |
 //! | refuses a valid request, or answers it with a server error | harm | note |
 //! | breaks any other rule of backups, restores, exports or imports | harm | note |
-//! | has another member, refusal or message anywhere else | note | note |
+//! | has another member, refusal or message anywhere else, or adds a member that no SDK reads | note | note |
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::wire::Operation;
 
 use super::RunDefect;
 use crate::finding::{Finding, Harm, StepKind, Tier, Wanted};
-use crate::knowledge::{Weight, clause};
+use crate::knowledge::{Weight, clause, is_undeclared};
 
 /// The groups of clauses that are about recovery alone. An operation of any kind may show that one of their rules is broken, as
 /// DescribeTable does for a restored table.
@@ -63,7 +63,7 @@ impl RunDefect {
             || finding.pointer().is_some_and(is_returned_item)
             || finding.lets_forbidden_write_through()
             || finding.refuses_valid_request()
-            || finding.is_of_recovery(rule);
+            || (finding.is_of_recovery(rule) && !finding.adds_undeclared_member());
         finding.is_crash() || (is_of_harmful_kind && weight.is_firm())
     }
 }
@@ -89,6 +89,13 @@ impl Finding {
             Wanted::Error(names) => names.iter().all(|it| protects_items(it)),
             _ => false,
         }
+    }
+
+    fn adds_undeclared_member(&self) -> bool {
+        matches!(self.wanted, Wanted::Absent | Wanted::NoSuchMember)
+            && self
+                .pointer()
+                .is_some_and(|it| is_undeclared(self.operation(), it))
     }
 
     fn is_of_recovery(&self, rule: Option<&str>) -> bool {
@@ -145,7 +152,16 @@ mod tests {
         let valid = || Wanted::HttpStatus(200);
         let invalid = || error("ValidationException");
         let failed_condition = error("ConditionalCheckFailedException");
+        let extra = |name| {
+            let pointer = format!("/BackupDescription/SourceTableDetails/{name}");
+            of_call(
+                "DescribeBackup",
+                Finding::at(&pointer, Wanted::Absent, Got::of(Some(&1.into()))),
+            )
+        };
         for (finding, rule, is_harmful) in [
+            (extra("OnDemandThroughput"), None, true),
+            (extra("WarmThroughput"), None, false),
             (member("Scan", "/Items"), None, true),
             (member("UpdateItem", "/Attributes/a"), None, true),
             (member("DescribeBackup", "/BackupDescription"), None, true),
