@@ -416,8 +416,10 @@ fn a_rejected_statement_hides_no_other(corpus: &Corpus) {
             false => Reply::ok(json!({ "Items": [] })),
         }
     });
-    let cases = ["write", "select"].map(|it| case(corpus, &format!("item/valid-partiql-{it}")));
-    let results = judge(&service, &cases);
+    let results = ["write", "select"].map(|place| {
+        let case = case(corpus, &format!("item/valid-partiql-{place}"));
+        judge(&service, &[case]).remove(0)
+    });
     let steps_where = |result, holds: fn(&Finding) -> bool| {
         let findings = findings(result).into_iter().filter(|it| holds(it));
         Vec::from_iter(findings.filter_map(|it| it.step.index))

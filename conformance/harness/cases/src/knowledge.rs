@@ -27,7 +27,7 @@ pub(crate) mod table;
 mod tests;
 mod weight;
 
-pub use api::{is_number, is_undeclared, subjects};
+pub use api::{is_number, subjects};
 pub use changes::{States, expect_nearest_state};
 pub use citation::{NeededCall, rule_of_files, rule_of_finding, rule_of_items, rule_of_shrunk};
 pub use differences::{

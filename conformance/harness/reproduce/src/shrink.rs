@@ -87,7 +87,7 @@ pub enum NotReproduced {
 impl std::fmt::Display for NotReproduced {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.write_str(match self {
-            Self::ByModel => "the reference model does not confirm what its calls expect",
+            Self::ByModel => "the reference model does not serve its calls, such as PartiQL, or does not confirm what they expect",
             Self::Internal(why) => why,
             Self::NeedsCompany => "it fails only beside the other programs that its case keeps",
             Self::OutOfTime => "the run was stopped, or its time ran out",

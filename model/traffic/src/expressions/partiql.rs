@@ -70,6 +70,7 @@ fn swapped(form: &str) -> String {
             .any(|it| text.matches(*it).count() % 2 == 1);
         text += &match token {
             _ if !is_word || is_quoted => token.to_owned(),
+            "true" | "false" | "null" => token.to_uppercase(),
             "WHERE" => "\nwhere".to_owned(),
             _ if token == token.to_uppercase() => token.to_lowercase(),
             _ if next == Some('(') => token.to_uppercase(),
@@ -131,7 +132,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_name_of_an_index_is_quoted_once() {
+    fn only_plain_names_get_quotes() {
+        assert_eq!(
+            swapped("a = true OR a = NULL"),
+            "\"a\" = TRUE or \"a\" = null"
+        );
         assert_eq!(swapped("FROM @.\"by-key\""), "from @.\"by-key\"");
     }
 

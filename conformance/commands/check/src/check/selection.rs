@@ -64,6 +64,8 @@ impl Selection {
             "no case of the smoke profile matches; give --profile quick or --profile full"
         } else if self.tier == Tier::Data {
             "no selected case compares items, which --tier data requires; `lookback cases` lists the cases"
+        } else if !self.ids.is_empty() && !self.filters.is_empty() {
+            "no case matches both --case and --filter; to run all of them, give each as a --filter"
         } else {
             NO_MATCH
         };

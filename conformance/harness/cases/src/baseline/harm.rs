@@ -13,7 +13,7 @@ use lookback_protocol::wire::Operation;
 
 use super::RunDefect;
 use crate::finding::{Finding, Harm, StepKind, Tier, Wanted};
-use crate::knowledge::{Weight, clause, is_undeclared};
+use crate::knowledge::{Weight, clause, is_unknown_member};
 
 /// The groups of clauses that are about recovery alone. An operation of any kind may show that one of their rules is broken, as
 /// DescribeTable does for a restored table.
@@ -63,7 +63,7 @@ impl RunDefect {
             || finding.pointer().is_some_and(is_returned_item)
             || finding.lets_forbidden_write_through()
             || finding.refuses_valid_request()
-            || (finding.is_of_recovery(rule) && !finding.adds_undeclared_member());
+            || (finding.is_of_recovery(rule) && !finding.adds_unknown_member());
         finding.is_crash() || (is_of_harmful_kind && weight.is_firm())
     }
 }
@@ -91,11 +91,11 @@ impl Finding {
         }
     }
 
-    fn adds_undeclared_member(&self) -> bool {
-        matches!(self.wanted, Wanted::Absent | Wanted::NoSuchMember)
-            && self
-                .pointer()
-                .is_some_and(|it| is_undeclared(self.operation(), it))
+    fn adds_unknown_member(&self) -> bool {
+        let is_unknown = |pointer| is_unknown_member(self.operation(), pointer);
+        self.wanted == Wanted::Absent
+            && matches!(self.step.kind, StepKind::Call(_))
+            && self.pointer().is_some_and(is_unknown)
     }
 
     fn is_of_recovery(&self, rule: Option<&str>) -> bool {

@@ -126,12 +126,6 @@ pub fn is_number(operation: &str, pointer: &str) -> bool {
     })
 }
 
-/// Whether the API has no member at this pointer into a response, so that an SDK drops it.
-pub fn is_undeclared(operation: &str, pointer: &str) -> bool {
-    let output = shapes_of(operation).and_then(|it| it.output.as_deref());
-    output.is_some_and(|it| follow(it, pointer.split('/').skip(1)).is_none())
-}
-
 /// The path and the shape of the member that the segments of a pointer lead to, or into.
 fn follow<'s>(
     mut shape: &Shape,
