@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_reference::{Answer, Service, Settings};
-use lookback_reference_server::server::{Config, Server};
+use lookback_reference::{Answer, Settings};
+use lookback_reference_server::server::{Config, Server, new_service};
 use serde_json::{Value, json};
 
 use crate::hooks::modified_backend::{Call, ModifiedBackend, response};
@@ -26,7 +26,7 @@ pub async fn check(
     hook: impl FnMut(Call<'_>) -> Answer + Send + 'static,
     options: &str,
 ) -> Checked {
-    let backend = ModifiedBackend::new(Service::new(Settings::default()), hook);
+    let backend = ModifiedBackend::new(new_service(Settings::default()), hook);
     let server = Server::start_with(Config::default(), Box::new(backend));
     let server = server.await.unwrap();
     let (folder, url) = (tempfile::tempdir().unwrap(), server.url());

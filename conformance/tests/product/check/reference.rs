@@ -100,6 +100,19 @@ async fn a_single_http_500_does_not_fail_a_case() {
 }
 
 #[test]
+fn the_reference_server_is_expected_to_lack_partiql() {
+    let output = lookback(&[
+        "check",
+        "--filter",
+        "item/valid-partiql-",
+        "--filter",
+        "item/update-set",
+    ]);
+    assert_eq!(output.status, Some(0), "{}", output.out);
+    assert!(output.out.contains("not judged  4 cases"), "{}", output.out);
+}
+
+#[test]
 fn an_unreadable_baseline_is_reported_before_the_run() {
     let output = lookback(&["check", "--in-process", "--baseline", "nowhere.json"]);
     assert_eq!((output.status, output.out.as_str()), (Some(2), ""));

@@ -1,5 +1,6 @@
 //! How a verdict compares with the expected one.
 
+use lookback_client::access::Access;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -35,6 +36,11 @@ pub struct Rules {
     pub wants_everything: bool,
     /// Whether failures on weak evidence, and those of cases that are newer than the expectation file, fail the run.
     pub strict: bool,
+}
+
+fn lacks_partiql(run: &CaseResult) -> bool {
+    let kind = run.reason.as_ref().map(|it| it.kind);
+    matches!(kind, Some(ReasonKind::Refused(operation)) if Access::of(operation) == Access::Statement)
 }
 
 impl Rules {
@@ -99,6 +105,10 @@ impl Rules {
             (Verdict::Indeterminate, _) => Standing::Unsettled,
             (Verdict::Fail, _) if is_weak && known.is_none() => Standing::Weak,
             (Verdict::Unsupported, Verdict::Pass) if !self.wants_everything => Standing::Expected,
+            // Without a file, only the reference server has to offer everything. It has no PartiQL.
+            (Verdict::Unsupported, Verdict::Pass) if file.is_none() && lacks_partiql(run) => {
+                Standing::Expected
+            }
             // A generated program may only have asked whether the service offers a feature.
             (Verdict::Unsupported, Verdict::Pass) if run.id.starts_with(GENERATED) => {
                 Standing::Expected
