@@ -34,11 +34,15 @@ pub struct BrokenPromise {
     pub promise: &'static str,
     /// The affected table, backup or operation.
     pub subject: String,
+    /// What had to come, with the values that decide.
+    pub expected: String,
+    /// What came instead.
+    pub got: String,
 }
 
 impl fmt::Display for BrokenPromise {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.subject, self.promise)
+        write!(f, "{}: {}. Got {}", self.subject, self.promise, self.got)
     }
 }
 
@@ -153,6 +157,8 @@ mod tests {
             broken: vec![BrokenPromise {
                 promise: "the window reaches back too far (PITR-CFG-008)",
                 subject: table.to_owned(),
+                expected: "a window from 00:10:00".to_owned(),
+                got: "one from 00:00:00".to_owned(),
             }],
             ..Report::empty(&plan)
         };

@@ -25,6 +25,7 @@
 #![cfg(all(madsim, unix))]
 
 mod archive;
+mod bucket;
 mod bugs;
 mod bus;
 mod calls;
@@ -62,9 +63,10 @@ pub mod time;
 mod workload;
 mod world;
 
+pub use bucket::{Bucket, S3Error};
 pub use bugs::PlantedBug;
 pub use campaign::Campaign;
-pub use event_log::{Level, LogSummary};
+pub use event_log::{Event, Exchange, Level, LogSummary, Logged};
 pub use fault::{Fault, Moment, ScheduledFault, schedule};
 pub use finding::{BrokenPromise, Finding};
 pub use guarantee::Guarantee;

@@ -3,13 +3,15 @@
 use std::cell::{Cell, RefCell};
 
 use lookback_checker::History;
-use lookback_checker::history::{Artefact, Call, End, Entry, Fault, Header, Return, VERSION};
+use lookback_checker::history::{
+    Artefact, Call, End, Entry, Estimate, Fault, Header, Return, VERSION,
+};
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::{Request, Response, error_body};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use crate::runtime;
+use crate::{runtime, time};
 
 /// Builds the history of a run.
 #[derive(Debug)]
@@ -106,7 +108,18 @@ impl Recorder {
         self.push(Entry::End(End {
             at_us: runtime::now_us(),
         }));
-        self.history.take()
+        let mut history = self.history.take();
+        // The checker has to allow for the error that the store's clock has had, and for no more.
+        let (offset_us_min, offset_us_max) = time::clock_error_extremes_us();
+        if offset_us_min < offset_us_max {
+            let estimate = Estimate {
+                at_us: runtime::EPOCH_US,
+                offset_us_min,
+                offset_us_max,
+            };
+            history.entries.insert(0, Entry::Estimate(estimate));
+        }
+        history
     }
 
     /// The number of calls, and the number of backups, restores and exports whose content was recorded.

@@ -10,9 +10,10 @@ use lookback_checker::verdict::{Remark, Rule};
 use lookback_checker::{History, Options, Verdict};
 
 use crate::BrokenPromise;
-use crate::event_log::{EventLog, Level, LogSummary};
+use crate::event_log::{Level, LogSummary};
 use crate::plan::{Plan, StepList};
 use crate::recorder::Recorder;
+use crate::recovery::faults::{Faults, PlannedFault};
 use crate::runtime::{self, Sleep};
 use crate::specimen::Specimen;
 use crate::system::{RunContext, Store, System};
@@ -29,10 +30,8 @@ pub(crate) const NOT_APPLIED: &str =
 /// What to record of a run. These options do not affect its behaviour.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RunOptions {
-    /// How much is logged.
+    /// How much of the log is kept.
     pub level: Level,
-    /// Whether the log's text is kept.
-    pub keep_log: bool,
     /// Whether the report lists the generated steps.
     pub list_steps: bool,
     /// Whether the caller needs only the findings, and so no minimal witness.
@@ -47,11 +46,10 @@ impl RunOptions {
         }
     }
 
-    /// Logs at trace level and keeps the text.
+    /// Keeps the whole log.
     pub fn traced() -> Self {
         Self {
             level: Level::Trace,
-            keep_log: true,
             ..Self::default()
         }
     }
@@ -72,12 +70,14 @@ pub struct Report {
     pub broken: Vec<BrokenPromise>,
     /// Coverage counts ("sometimes" assertions): how often each rare situation occurred, by name, including zeros.
     pub sometimes: BTreeMap<&'static str, u64>,
-    /// The event log's digest, counts and, if requested, text.
+    /// The event log's digest, counts and, if requested, entries.
     pub logged: LogSummary,
     /// Statistics.
     pub stats: Stats,
     /// The executed steps, if requested. A plan with these steps repeats the run.
     pub steps: Option<StepList>,
+    /// The faults of a recovery run. A scenario that lists them repeats the run.
+    pub struck: Vec<PlannedFault>,
 }
 
 /// Statistics of a run.
@@ -132,6 +132,7 @@ impl Report {
             logged: LogSummary::default(),
             stats: Stats::default(),
             steps: None,
+            struck: Vec::new(),
         }
     }
 }
@@ -159,31 +160,38 @@ pub fn run(plan: &Plan) -> Result<Report, String> {
 /// The simulation panicked: its message.
 pub fn run_on(system: &dyn System, plan: &Plan, options: RunOptions) -> Result<Report, String> {
     let contract = system.contract(&plan.profile);
-    run_and_judge(system, plan, options, |context, store| async move {
-        let workload = Workload::new(&context, &store, &contract, options.list_steps);
-        let mut unfinished = Vec::new();
-        if runtime::within_us(CREATE_TABLES_TIMEOUT_US, workload.create_tables())
-            .await
-            .is_none()
-        {
-            unfinished.push("the initial tables were never created".to_owned());
-        }
-        run_safety_phase(&context, &store, &workload).await;
-        unfinished.extend(run_liveness_phase(&context, &store, &workload).await);
-        workload.report_operations_that_always_failed();
-        WorkloadResult {
-            unfinished,
-            admin_stats: workload.admin_stats(),
-            sometimes: BTreeMap::new(),
-            steps: workload.executed_steps(),
-        }
-    })
+    run_and_judge(
+        system,
+        plan,
+        Faults::default(),
+        options,
+        |context, store| async move {
+            let workload = Workload::new(&context, &store, &contract, options.list_steps);
+            let mut unfinished = Vec::new();
+            if runtime::within_us(CREATE_TABLES_TIMEOUT_US, workload.create_tables())
+                .await
+                .is_none()
+            {
+                unfinished.push("the initial tables were never created".to_owned());
+            }
+            run_safety_phase(&context, &store, &workload).await;
+            unfinished.extend(run_liveness_phase(&context, &store, &workload).await);
+            workload.report_operations_that_always_failed();
+            WorkloadResult {
+                unfinished,
+                admin_stats: workload.admin_stats(),
+                sometimes: BTreeMap::new(),
+                steps: workload.executed_steps(),
+            }
+        },
+    )
 }
 
 /// Starts the system in a new simulation, runs a workload on it, and checks the history.
 pub(crate) fn run_and_judge<F: Future<Output = WorkloadResult>>(
     system: &dyn System,
     plan: &Plan,
+    faults: Faults,
     options: RunOptions,
     workload: impl FnOnce(RunContext, Rc<dyn Store>) -> F + Send,
 ) -> Result<Report, String> {
@@ -191,12 +199,10 @@ pub(crate) fn run_and_judge<F: Future<Output = WorkloadResult>>(
     let mut report = runtime::run(plan.seed, system.pace(), || async move {
         let mut names = vec![system.name(), &plan.profile.name];
         names.dedup();
-        let context = RunContext {
-            plan: Rc::new(plan.clone()),
-            log: Rc::new(EventLog::new(plan.seed, options.level, options.keep_log)),
-            recorder: Rc::new(Recorder::new(plan.seed, names.join(" "), &contract.name)),
-        };
+        let recorder = Recorder::new(plan.seed, names.join(" "), &contract.name);
+        let context = RunContext::new(plan.clone(), faults, options.level, recorder);
         let store = system.start(&context);
+        context.injector.attach(&store);
         let result = workload(context.clone(), Rc::clone(&store)).await;
         let report = report_without_verdict(&context, &*store, result);
         store.stop();
@@ -231,9 +237,21 @@ fn report_without_verdict(
         ),
         text: NOT_APPLIED.to_owned(),
     });
+    let history = context.recorder.end();
+    for entry in &history.entries {
+        let body = match entry {
+            Entry::Call(call) => Some(&call.input),
+            Entry::Return(returned) => returned.output.as_ref(),
+            _ => None,
+        };
+        context
+            .log
+            .digest(body.map_or("", |it| it.get()).as_bytes());
+    }
     Report {
         plan: Plan::clone(&context.plan),
-        history: context.recorder.end(),
+        history,
+        struck: context.injector.struck(),
         verdict: Verdict {
             remarks: Vec::from_iter(unapplied),
             ..Verdict::default()

@@ -57,6 +57,7 @@ where
         let thread = std::thread::Builder::new().name(format!("seed {seed}"));
         let thread = thread.spawn_scoped(scope, move || {
             PACE.set(pace);
+            let_the_allocator_seed_itself();
             let runtime = Runtime::with_seed_and_config(seed, madsim::Config::default());
             let _guard = ClockGuard;
             runtime.block_on(async {
@@ -71,6 +72,17 @@ where
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
         text.unwrap_or("a panic without a message").to_owned()
     })
+}
+
+/// mimalloc asks the system for entropy when a thread first fills a good part of a fresh page. On macOS it does so through a function
+/// that madsim replaces, so inside a run it would draw from the scheduler's random numbers, at a point that depends on earlier runs. This
+/// brings that moment forward. It uses several sizes, because the pages of one size may all be inherited from threads that have ended.
+fn let_the_allocator_seed_itself() {
+    const BYTES_OF_EACH_SIZE: usize = 96 << 10;
+    for size in [448, 896, 1_280, 1_792] {
+        let blocks = (0..BYTES_OF_EACH_SIZE / size).map(|_| Vec::<u8>::with_capacity(size));
+        std::hint::black_box(Vec::from_iter(blocks));
+    }
 }
 
 /// The *true time*: simulated time without clock skew, in microseconds since the Unix epoch.

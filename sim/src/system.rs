@@ -22,10 +22,11 @@ use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::{Request, Response};
 use lookback_traffic::recovery::Place;
 
-use crate::event_log::EventLog;
+use crate::event_log::{EventLog, Level};
 use crate::fault::ScheduledFault;
 use crate::plan::{Plan, Profile};
 use crate::recorder::Recorder;
+use crate::recovery::faults::{Faults, Injector};
 pub use crate::runtime::Pace;
 
 /// The result of a call; `None` if no response arrived.
@@ -54,7 +55,7 @@ pub trait Store {
     /// as when the result is `None`.
     fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, CallResult>;
 
-    /// Handles a request of another region or account, which no history records. `None` if the store has no such place.
+    /// Handles a request of another region or account, which no history records and no fault strikes. `None` if the store has no such place.
     fn call_elsewhere(&self, _place: Place, _request: Request) -> CallResult {
         None
     }
@@ -64,6 +65,10 @@ pub trait Store {
 
     /// Injects a fault and resolves when it is over. Record it with [`RunContext::fault`]. A fault that resolves at once
     /// without a record is reported as not applied.
+    ///
+    /// A [`crate::recovery`] run sends only [`Fault::Crash`](crate::Fault::Crash), and records it itself. The store then drops what is
+    /// not durable and its running tasks, waits for `lasts_us`, and starts again. The run ends the calls that were under way, and
+    /// sends none meanwhile. Its other faults reach the store through [`crate::time`] and [`crate::Bucket`].
     fn fault(self: Rc<Self>, _fault: ScheduledFault) -> LocalBoxFuture<'static, ()> {
         Box::pin(async {})
     }
@@ -117,9 +122,25 @@ pub struct RunContext {
     /// The event log.
     pub log: Rc<EventLog>,
     pub(crate) recorder: Rc<Recorder>,
+    pub(crate) injector: Rc<Injector>,
 }
 
 impl RunContext {
+    pub(crate) fn new(plan: Plan, faults: Faults, level: Level, recorder: Recorder) -> Self {
+        let (log, recorder) = (Rc::new(EventLog::new(level)), Rc::new(recorder));
+        Self {
+            injector: Rc::new(Injector::new(plan.seed, faults, &log, &recorder)),
+            plan: Rc::new(plan),
+            log,
+            recorder,
+        }
+    }
+
+    /// What the clock of a client shows, as in the header `X-Amz-Date` of its requests. It may be off by more than a minute.
+    pub fn client_now_us(&self, client: u32) -> i64 {
+        self.injector.client_now_us(client)
+    }
+
     /// Records a fault in the log and the history.
     pub fn fault(&self, kind: &str, note: &str) {
         self.log.event("fault", kind, format_args!("{note}"));

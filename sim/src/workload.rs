@@ -192,7 +192,6 @@ impl Caller {
     async fn call(&self, request: Request) -> (u64, CallResult) {
         let recorder = &self.workload.context.recorder;
         let id = recorder.call(self.number, &request);
-        let operation = request.operation().name();
         // An edited plan can delete a table with a plain call.
         if let Request::DeleteTable(input) = &request {
             let mut in_doubt = self.workload.deletion_in_doubt.borrow_mut();
@@ -200,21 +199,19 @@ impl Caller {
         }
         let result = self.call_unrecorded(request).await;
         recorder.returned(id, result.as_ref());
-        let outcome = match &result {
-            Some(Ok(_)) => "ok",
-            Some(Err(error)) => error.code.name(),
-            None => "no answer",
-        };
-        self.log("call", format_args!("{id} {operation} {outcome}"));
         (id, result)
     }
 
     /// Makes a call that the history omits.
     async fn call_unrecorded(&self, request: Request) -> CallResult {
+        let log = &self.workload.context.log;
+        let sent = log.sent(self.number, &request);
         let answer = Rc::clone(&self.workload.store).call(self.number, request);
-        runtime::within_us(CLIENT_TIMEOUT_US, answer)
+        let result = runtime::within_us(CLIENT_TIMEOUT_US, answer)
             .await
-            .flatten()
+            .flatten();
+        log.returned(sent, &result, Vec::new());
+        result
     }
 
     /// Logs an event of this client.

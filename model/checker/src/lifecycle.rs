@@ -181,8 +181,12 @@ fn string_member<'a>(object: &'a Value, member: &str) -> Option<&'a str> {
     object.get(member)?.as_str()
 }
 
-fn violation(clause: &str, summary: String, facts: Vec<Fact>) -> Violation {
-    Violation::of_clause(clause, Witness::new(summary, facts))
+fn violation(clause: &str, summary: String, expected: &str, facts: Vec<Fact>) -> Violation {
+    let witness = Witness {
+        expected: expected.to_owned(),
+        ..Witness::new(summary, facts)
+    };
+    Violation::of_clause(clause, witness)
 }
 
 /// The first violation of each clause. Only DynamoDB's contracts give these guarantees; they

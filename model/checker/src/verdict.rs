@@ -262,6 +262,8 @@ impl Violation {
 pub struct Witness {
     /// The first sentence says what is wrong; the rest gives the item, times and values.
     pub summary: String,
+    /// What had to come instead, for a wrong response about a table, a backup or an export. Otherwise empty.
+    pub expected: String,
     /// The events that contradict each other, in chronological order.
     pub facts: Vec<Fact>,
     /// Injected faults and clock jumps around that time. They are not part of the contradiction.

@@ -273,8 +273,7 @@ impl Witness {
             summary,
             context: surrounding_faults(trace, &facts),
             facts,
-            wrong_read: None,
-            repeated_call: None,
+            ..Self::default()
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `lookback simulate`: a small distributed store or the reference model under virtual time and faults, with its
+//! `lookback simulate`: the reference model or the specimen under virtual time and faults, with its
 //! history checked for consistency violations.
 //!
 //! A planted bug is called a `mutant` in files. `--meta` checks that runs are deterministic.
@@ -22,6 +22,7 @@ mod single_run;
 mod stories;
 mod summary;
 mod systems;
+mod trace;
 
 use std::num::NonZeroUsize;
 use std::process::ExitCode;
@@ -89,10 +90,10 @@ pub fn main() -> ExitCode {
 const EXIT_FINDING: u8 = 1;
 /// The default number of seeds of the reference model, each of which takes weeks of virtual time.
 const REFERENCE_SEED_COUNT: u64 = 8;
-/// The default number of seeds of the sample store, and their limit for `--until-flat`.
+/// The default number of seeds of the specimen, and their limit for `--until-flat`.
 const CAMPAIGN_SEED_COUNT: u64 = 200;
 /// The default number of seeds for a planted bug.
-const PLANTED_BUG_SEED_COUNT: u64 = 100;
+const PLANTED_BUG_SEED_COUNT: u64 = 200;
 
 /// Runs the command and returns the exit status: 0 for no finding, 1 for a finding, 130 if interrupted.
 ///
@@ -116,6 +117,16 @@ fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
         };
     }
     let config = campaign_config(args)?;
+    if args.system.is_none() && system(args) == SystemName::Specimen {
+        let option = if args.profile.is_some() {
+            "--profile"
+        } else {
+            "this --bug"
+        };
+        eprintln!(
+            "note: {option} belongs to the specimen, so this run does not test the reference model; --system specimen says so"
+        );
+    }
     if args.meta {
         let seeds = args
             .seed
@@ -162,8 +173,7 @@ fn campaign_config(args: &SimulateArgs) -> Result<CampaignConfig, CommandError> 
     let system = system(args);
     if system == SystemName::Reference && args.profile.is_some() {
         return Err(CommandError(
-            "--profile configures the simulated store, not the reference model: leave it out"
-                .to_owned(),
+            "--profile configures the specimen, not the reference model: leave it out".to_owned(),
         ));
     }
     let without_bug = |profile: &str| CampaignConfig {
@@ -245,8 +255,8 @@ mod tests {
             ("", recovery::PROFILE, 8),
             ("--system specimen", "quick", 200),
             ("--profile swarm", "swarm", 200),
-            ("--bug no-sync", "swarm", 100),
-            ("--bug no-sync --profile busy", "busy", 100),
+            ("--bug no-sync", "swarm", 200),
+            ("--bug no-sync --profile busy", "busy", 200),
         ] {
             let line = format!("lookback simulate {options}");
             let Command::Simulate(Simulate { args, .. }) =

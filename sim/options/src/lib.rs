@@ -3,7 +3,7 @@
 
 mod profiles;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand, ValueEnum};
 use lookback_command::Shard;
@@ -13,10 +13,10 @@ pub use profiles::PROFILES;
 /// The footer of `-h`.
 const EXAMPLES: &str = "\
 Examples:
-  lookback simulate                               all promises, on the model
-  lookback simulate --profile swarm --seeds 8     the store, under all faults
-  lookback simulate --bug system-backup-expires-early   a planted bug is caught
-  lookback simulate --profile swarm --seed 17 --html 17.html
+  lookback simulate                          all promises, under faults
+  lookback simulate --bug restart-forgets-tokens    a planted bug is caught
+  lookback simulate --seed 17 --trace > 17.log      one run, step by step
+  lookback simulate --seed 17 --html 17.html        one run, as a picture
 
 A seed takes a CPU second or two in an unoptimised build. The first finding of each kind is shrunk and saved (docs/simulation.md).
 
@@ -25,12 +25,12 @@ Exit status: 0 nothing was found, 1 something was found, 2 the run could not be 
 /// The footer of `--help`.
 const LONG_HELP_EXAMPLES: &str = "\
 Examples:
-  lookback simulate                               all promises, on the model
-  lookback simulate --profile swarm --seeds 8     the store, under all faults
-  lookback simulate --bug system-backup-expires-early   a planted bug is caught
-  lookback simulate --profile swarm --seed 17 --html 17.html --trace > 17.log
+  lookback simulate                          all promises, under faults
+  lookback simulate --bug restart-forgets-tokens    a planted bug is caught
+  lookback simulate --seed 17 --html 17.html --trace > 17.log
+  lookback simulate --seed 17 --save runs    keeps its plan and its history
+  lookback simulate --plan runs/reference-17.plan.json
   lookback simulate --meta --seeds 4         checks that runs are deterministic
-  lookback simulate --plan target/simulate/swarm-17-item-order.plan.json
   lookback simulate --bugs                   every planted bug of the model
   lookback simulate --seeds 100000 --shard 3/16 --json part-3.json   takes hours
 
@@ -46,7 +46,7 @@ ends the process at once.";
 const CAMPAIGNS: &str = "Campaigns";
 const FINDINGS: &str = "Findings";
 
-/// Check the reference model, or a small distributed store, under virtual time and faults
+/// Check the reference model under virtual time and faults
 #[derive(Clone, Debug, Args)]
 #[command(after_help = EXAMPLES, after_long_help = LONG_HELP_EXAMPLES)]
 #[command(args_conflicts_with_subcommands = true, disable_help_subcommand = true)]
@@ -70,12 +70,12 @@ pub enum SystemName {
 #[derive(Clone, Debug, Args)]
 #[group(skip)]
 pub struct SimulateArgs {
-    /// The reference model for 40 virtual days and more, or the distributed sample store (specimen) [default: reference, unless --profile or --bug is of the store]
+    /// What to simulate: the reference model, or the specimen, a small distributed store [default: reference]
     #[arg(long, value_name = "NAME", conflicts_with = "plan")]
     pub system: Option<SystemName>,
     #[arg(long, value_name = "NAME", value_parser = profiles::parse, help = profiles::help(), long_help = profiles::long_help())]
     pub profile: Option<String>,
-    /// How many seeds; with --bugs, at most for each bug [default: 8 of the model, 200 of the store or with --until-flat, 100 with --bugs or --bug]
+    /// How many seeds; with --bugs, at most for each bug [default: 8; 200 of the specimen, or with --bug, --bugs or --until-flat]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub seeds: Option<u64>,
     /// Run this seed alone, and report it in full
@@ -90,10 +90,10 @@ pub struct SimulateArgs {
     /// Run with every planted bug of the system, one after the other, until each is caught
     #[arg(long, conflicts_with_all = ["bug", "profile", "shard", "plan"])]
     pub bugs: bool,
-    /// Write the seed's or plan's run as an HTML timeline: nodes, faults, calls, backups
+    /// Write the seed's or plan's run as a picture of its tables, backups and faults
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
-    /// Print the event log of the seed or plan, a line for each event: virtual seconds, process, event, details
+    /// Print the run of the seed or plan: each request with its response, each fault, and the findings
     #[arg(long)]
     pub trace: bool,
     /// Write the results as JSON; `lookback simulate merge` merges those of shards
@@ -118,15 +118,23 @@ pub struct SimulateArgs {
     /// Run each seed, or the plan, in two processes: their event logs must be equal byte for byte
     #[arg(long, conflicts_with_all = ["bugs", "trace", "html"], help_heading = CAMPAIGNS)]
     pub meta: bool,
-    /// Where shrunk findings are saved: plan, history, verdict
-    #[arg(long, value_name = "DIR", default_value = "target/simulate", help_heading = FINDINGS)]
-    pub save: PathBuf,
+    /// Where the plans, histories and verdicts of shrunk findings go. With --seed or --plan, that run is saved there too
+    /// [default: target/simulate, for findings only]
+    #[arg(long, value_name = "DIR", help_heading = FINDINGS)]
+    pub save: Option<PathBuf>,
     /// First run the plans in this folder, which had findings before; the plan of each shrunk finding is added
     #[arg(long, value_name = "DIR", conflicts_with_all = ["bugs", "meta", "plan", "trace"], help_heading = FINDINGS)]
     pub regressions: Option<PathBuf>,
     /// Maximum number of runs for shrinking one finding; 0 disables shrinking
     #[arg(long, value_name = "N", default_value = "400", help_heading = FINDINGS)]
     pub shrink_runs: u32,
+}
+
+impl SimulateArgs {
+    /// Where shrunk findings are saved.
+    pub fn save_folder(&self) -> &Path {
+        self.save.as_deref().unwrap_or(Path::new("target/simulate"))
+    }
 }
 
 /// What to do with results.

@@ -3,7 +3,7 @@
 use lookback_protocol::time::SECOND_US;
 
 use super::*;
-use crate::event_log::{EventLog, Level};
+use crate::event_log::Level;
 use crate::plan::Plan;
 use crate::recorder::Recorder;
 use crate::runtime::{self, Pace, Sleep};
@@ -60,11 +60,12 @@ fn observe<T: Send>(
         let mut profile = Profile::quick(1);
         profile.sync_us = (100, 100);
         profile.object_us = (100, 100);
-        let world = World::new(&RunContext {
-            plan: Rc::new(Plan::new(1, profile)),
-            log: Rc::new(EventLog::new(1, Level::default(), false)),
-            recorder: Rc::new(Recorder::new(1, String::new(), "")),
-        });
+        let world = World::new(&RunContext::new(
+            Plan::new(1, profile),
+            Default::default(),
+            Level::default(),
+            Recorder::new(1, String::new(), ""),
+        ));
         world.start_all();
         for (from_s, to_s, fault) in faults {
             let world = Rc::clone(&world);

@@ -1,25 +1,31 @@
 //! The backup and restore steps of a recovery run. They only record calls and scans: the checker decides whether a
 //! backup had to exist, and what it had to contain.
 
+use std::cell::Cell;
+
 use futures::future::join_all;
+use lookback_checker::format_duration;
 use lookback_protocol::error::ErrorCode::{self, BackupNotFoundException};
-use lookback_protocol::time::{DAY_US, MILLISECOND_US, SECOND_US};
-use lookback_protocol::wire::Operation;
+use lookback_protocol::time::{DAY_US, HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US};
+use lookback_protocol::wire::{Operation, Response};
 use lookback_traffic::recovery::{Burst, Id, Overrides};
 use serde_json::{Value, json};
 
-use super::client::{Client, Reply, epoch_seconds, merged, string_at, timestamp_us_at};
+use super::client::{Client, Goal, Reply, epoch_seconds, merged, string_at, timestamp_us_at};
 use super::coverage::CoveragePoint;
+use super::faults::CLOCK_ERROR_MS_MAX;
 use super::tables::Table;
 use crate::Guarantee;
 use crate::runtime::{Sleep, now_us, sleep_us};
 
 /// How long a SYSTEM backup is kept at most (SYSTEM-BACKUP-004).
 const RETENTION_US: i64 = 35 * DAY_US;
-/// A point in time at least this old is restorable, whatever the service's lag (PITR-CFG-014).
-const RESTORABLE_AGE_US: i64 = 601 * SECOND_US;
+/// A point in time at least this old is restorable, whatever the service's lag (PITR-CFG-014) and the error of its clock.
+const RESTORABLE_AGE_US: i64 = 601 * SECOND_US + CLOCK_ERROR_MS_MAX * MILLISECOND_US;
 /// The number in the names of tables that are restored only to check a backup. No step of a program uses this number.
-const PROBE_TABLE_NUMBER: Id = 9_999;
+pub(super) const PROBE_TABLE_NUMBER: Id = 9_999;
+/// How long before its expiry a SYSTEM backup is looked for, so that a report can say when it vanished.
+const LOOKS_BEFORE_EXPIRY_US: [i64; 4] = [20 * DAY_US, DAY_US, HOUR_US, MINUTE_US];
 /// How far outside a recovery window a restore is asked for: more than the checker's tolerance.
 const PROBE_DISTANCE_US: i64 = 90 * SECOND_US;
 /// How far inside the moving start of a window a restore is asked for.
@@ -61,8 +67,9 @@ impl Client {
 
     /// Creates a backup while other clients write shortly before and after the request, and saves it under `id`.
     pub async fn create_backup(&self, table: Id, id: Id) -> Option<()> {
-        let input =
-            json!({ "TableName": self.table(table)?.name, "BackupName": format!("backup-{id}") });
+        self.state().backup_count += 1;
+        let name = format!("backup-{}", self.state().backup_count);
+        let input = json!({ "TableName": self.table(table)?.name, "BackupName": name });
         self.start_writers_and_wait_for_snapshot_time(table).await;
         let body = self
             .call(Operation::CreateBackup, &input, &[])
@@ -83,12 +90,11 @@ impl Client {
             .map(drop)
     }
 
-    pub async fn list_backups(&self, table: Option<&str>) -> Option<()> {
+    pub async fn list_backups(&self, table: Option<&str>) -> Option<Vec<Response>> {
         let input = json!({ "TableName": table, "BackupType": "ALL" });
         let cursor = ("LastEvaluatedBackupArn", "ExclusiveStartBackupArn");
         self.fetch_all_pages(Operation::ListBackups, input, cursor)
             .await
-            .map(drop)
     }
 
     /// Waits until the SYSTEM backup of a deleted table is listed, and schedules attempts to restore it just before and
@@ -102,8 +108,13 @@ impl Client {
                 table,
             )
         };
+        let goal = Goal {
+            promise: "a table that was deleted with recovery enabled has no SYSTEM backup (SYSTEM-BACKUP-001)",
+            expected: "a SYSTEM backup of the deleted table",
+            pending: "no such backup",
+        };
         let backup = self
-            .poll(Operation::ListBackups, &input, &[], find_backup)
+            .poll(Operation::ListBackups, &input, &[], goal, find_backup)
             .await?;
         let lifetime_us = backup.expires_us.map_or(RETENTION_US, |expires_us| {
             expires_us
@@ -114,6 +125,26 @@ impl Client {
             .table(table)?
             .period_days
             .is_some_and(|it| i64::from(it) * DAY_US < RETENTION_US);
+        let (watcher, watched) = (
+            Client::testing(&self.driver, Guarantee::SystemBackup),
+            backup.clone(),
+        );
+        self.driver.spawn(async move {
+            let input = json!({ "BackupArn": watched.arn });
+            for before_us in LOOKS_BEFORE_EXPIRY_US
+                .into_iter()
+                .filter(|it| *it < lifetime_us)
+            {
+                Sleep::until(watched.created_us + lifetime_us - before_us).await;
+                watcher
+                    .call(
+                        Operation::DescribeBackup,
+                        &input,
+                        &[BackupNotFoundException],
+                    )
+                    .await;
+            }
+        });
         for sign in [-1, 1] {
             let client = Client::testing(&self.driver, Guarantee::SystemBackup);
             let (backup, input) = (backup.clone(), input.clone());
@@ -158,6 +189,37 @@ impl Client {
         self.test(guarantee, restore).await
     }
 
+    pub async fn wait_until_backup_is_built(
+        &self,
+        input: &Value,
+        allowed_errors: &[ErrorCode],
+    ) -> Option<()> {
+        let goal = Goal {
+            promise: "a backup is never built",
+            expected: "the status AVAILABLE",
+            pending: "CREATING",
+        };
+        let creating_us = Cell::new(i64::MAX);
+        let if_ready = |body: &Value| {
+            let status = string_at(body, "/BackupDescription/BackupDetails/BackupStatus");
+            if status == Some("CREATING") {
+                creating_us.update(|first_us| first_us.min(now_us()));
+                return None;
+            }
+            Some(())
+        };
+        self.poll(
+            Operation::DescribeBackup,
+            input,
+            allowed_errors,
+            goal,
+            if_ready,
+        )
+        .await?;
+        self.count_if_crashed(creating_us.get(), CoveragePoint::CrashDuringBackup);
+        Some(())
+    }
+
     async fn restore_and_scan_backup(
         &self,
         backup: &Backup,
@@ -166,11 +228,7 @@ impl Client {
     ) -> Option<Table> {
         let input = json!({ "BackupArn": backup.arn });
         let allowed_errors = &[BackupNotFoundException];
-        let if_ready = |body: &Value| {
-            (string_at(body, "/BackupDescription/BackupDetails/BackupStatus") != Some("CREATING"))
-                .then_some(())
-        };
-        self.poll(Operation::DescribeBackup, &input, allowed_errors, if_ready)
+        self.wait_until_backup_is_built(&input, allowed_errors)
             .await?;
         let source = self.table(backup.table)?;
         let has_same_name = |it: &Table| it.name == source.name && !it.is_deleted;
@@ -249,6 +307,7 @@ impl Client {
         let restored_table = self
             .wait_for_new_table(name.to_owned(), &source.data)
             .await?;
+        self.count_if_crashed(restore.began_us, CoveragePoint::CrashDuringRestore);
         self.check_indexes(name, &self.scan(name).await?).await?;
         self.driver.context.recorder.count_scanned_restore();
         Some(restored_table)
@@ -287,13 +346,10 @@ impl Client {
         };
         wait_until_restorable(at_us).await;
         let reply = self.call_with(operation, input, allowed_errors).await?;
-        if reply.result.is_err() {
-            let violation_message = "a time inside the recovery window is rejected (PITR-CFG-015)";
-            self.ensure(
-                self.is_before_recovery_window(table, at_us).await?,
-                violation_message,
-                &table.name,
-            )?;
+        if let Err(code) = reply.result {
+            let promise = "a time inside the recovery window is rejected (PITR-CFG-015)";
+            self.ensure_before_recovery_window(table, at_us, promise, code)
+                .await?;
             self.count(CoveragePoint::OutsideRecoveryWindow);
         }
         Some(reply)
@@ -312,12 +368,13 @@ impl Client {
                     earliest_us + PROBE_INSIDE_US
                 }
                 Some(_) if self.rng.chance(PROBE_IN_FUTURE_PER_MILLE) => {
-                    now_us() + PROBE_DISTANCE_US
+                    self.now_us() + PROBE_DISTANCE_US
                 }
                 Some(earliest_us) => earliest_us - PROBE_DISTANCE_US,
-                None => now_us() - RESTORABLE_AGE_US,
+                None => self.now_us() - RESTORABLE_AGE_US,
             };
-            self.probe_time(table, at_us).await?;
+            self.probe_time(table, at_us, CoveragePoint::OldestTimeRestored)
+                .await?;
         }
         Some(())
     }
@@ -332,27 +389,39 @@ impl Client {
             let body = self.describe_recovery(table).await?;
             let earliest_us = timestamp_us_at(&body, EARLIEST_POINTER);
             if let Some(earliest_us) = earliest_us.filter(|it| *it > table.recovery_changed_us) {
-                self.probe_time(table, earliest_us + PROBE_INSIDE_US)
-                    .await?;
+                self.probe_time(
+                    table,
+                    earliest_us + PROBE_INSIDE_US,
+                    CoveragePoint::OldestTimeRestored,
+                )
+                .await?;
             }
         }
         Some(())
     }
 
-    /// Asks once for a restore to a time near an end of the recovery window, and scans the table if it is accepted.
-    async fn probe_time(&self, table: &Table, at_us: i64) -> Option<()> {
+    /// Asks once for a restore to a time that may lie outside the recovery window. If it is accepted, scans the table and counts `point`.
+    pub async fn probe_time(&self, table: &Table, at_us: i64, point: CoveragePoint) -> Option<()> {
         let input =
             json!({ "SourceTableName": table.name, "RestoreDateTime": epoch_seconds(at_us) });
         let input = self.input_with_unique_table_name(&input, PROBE_TABLE_NUMBER)();
         let request = self.request(Operation::RestoreTableToPointInTime, &input)?;
-        if let (id, Some(Ok(response))) = self.send(request, None).await {
+        let began_us = now_us();
+        let attempt = self.send(request, None).await;
+        if let Some(Ok(response)) = attempt.result {
             let client = Client::testing(&self.driver, Guarantee::PointInTime);
-            let (table, result) = (table.clone(), Ok(response));
+            let (table, reply) = (
+                table.clone(),
+                Reply {
+                    id: attempt.id,
+                    result: Ok(response),
+                    began_us,
+                    is_repeated: attempt.is_in_doubt,
+                },
+            );
             self.driver.spawn(async move {
-                client
-                    .scan_restored_table(&Reply { id, result }, &table)
-                    .await?;
-                client.count(CoveragePoint::OldestTimeRestored);
+                client.scan_restored_table(&reply, &table).await?;
+                client.count(point);
                 Some(())
             });
         }
@@ -366,11 +435,28 @@ impl Client {
             .body()
     }
 
-    /// Whether a time precedes the recovery window that the store reports, with a second of tolerance. The checker judges
-    /// that window.
-    pub async fn is_before_recovery_window(&self, table: &Table, at_us: i64) -> Option<bool> {
+    /// After a time was rejected with `code`: reports `promise` as broken unless that time precedes the recovery window that the store
+    /// reports, with a second of tolerance. The checker judges that window.
+    pub async fn ensure_before_recovery_window(
+        &self,
+        table: &Table,
+        at_us: i64,
+        promise: &'static str,
+        code: ErrorCode,
+    ) -> Option<()> {
         let earliest_us = timestamp_us_at(&self.describe_recovery(table).await?, EARLIEST_POINTER);
-        Some(at_us < self.required(earliest_us, EARLIEST_POINTER)? + SECOND_US)
+        let inside_us = at_us - self.required(earliest_us, "EarliestRestorableDateTime")?;
+        let expected = format!(
+            "a success: the time lies {} after the EarliestRestorableDateTime, and {} back",
+            format_duration(inside_us),
+            format_duration(now_us() - at_us)
+        );
+        self.ensure(
+            inside_us < SECOND_US,
+            promise,
+            &table.name,
+            [&expected, code.name()],
+        )
     }
 
     /// Sends more simultaneous calls than the rate limit allows, and a second later exactly as many as it allows.
@@ -390,7 +476,7 @@ impl Client {
                 operation,
                 &json!({ "TableName": name, "BackupName": backup_name }),
             )?;
-            client.send(request, None).await.1?.ok()
+            client.send(request, None).await.result?.ok()
         };
         join_all((0..burst.calls()).map(call)).await;
         sleep_us(SECOND_US + MILLISECOND_US).await;
@@ -420,9 +506,7 @@ impl Client {
                 .await;
         }
         self.list_backups(None).await;
-        let cursor = ("LastEvaluatedTableName", "ExclusiveStartTableName");
-        self.fetch_all_pages(Operation::ListTables, json!({}), cursor)
-            .await;
+        self.list_tables().await;
     }
 }
 

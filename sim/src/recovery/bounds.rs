@@ -1,6 +1,6 @@
 //! The promises that no history decides: invalid requests are rejected, quotas hold, and slow background work ends.
 //!
-//! They are checked after the program, on a table in another region, without network faults and without a record.
+//! They are checked after the program, on a table in another region, without faults and without a record.
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::time::{DAY_US, HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US};
@@ -28,6 +28,10 @@ fn index() -> Value {
 
 pub(super) fn restore_input(target: &str) -> Value {
     json!({ "SourceTableName": TABLE, "TargetTableName": target, "UseLatestRestorableTime": true })
+}
+
+pub(super) fn outcome_name(error: Option<ErrorCode>) -> &'static str {
+    error.map_or("a success", ErrorCode::name)
 }
 
 impl Client {
@@ -76,31 +80,33 @@ impl Client {
         operation: Operation,
         input: &Value,
     ) -> Option<Result<Value, ErrorCode>> {
-        let request = self.request(operation, input)?;
-        let store = &self.driver.store;
-        match store.call_elsewhere(Place::OtherRegion, request)? {
+        match self.call_elsewhere(Place::OtherRegion, self.request(operation, input)?)? {
             Ok(response) => body_of(&response).map(Ok),
             Err(error) => Some(Err(error.code)),
         }
     }
 
     pub(super) fn accepted(&self, operation: Operation, input: &Value) -> Option<Value> {
-        self.outcome(operation, input)?.map_or_else(
-            |code| {
-                let subject = format!("{} ({})", operation.name(), code.name());
-                self.fail("a valid request is rejected", subject)
-            },
-            Some,
-        )
+        let outcome = self.outcome(operation, input)?;
+        outcome.map_or_else(|code| self.reject(operation, &code.name()), Some)
     }
 
     /// Returns the table's ARN.
     fn check_background_work(&self) -> Option<String> {
         let input = json!({ "TableName": TABLE });
-        let is_deleted = self.accepted(Operation::Scan, &input)?.get("Count") == Some(&json!(1));
+        let count = self
+            .accepted(Operation::Scan, &input)?
+            .get("Count")
+            .cloned();
         let message =
             "two days after an expiry, a table has other than its unexpired items (TTL-006)";
-        self.ensure(is_deleted, message, TABLE)?;
+        let got = format!("a Scan with the Count {}", json!(count));
+        self.ensure(
+            count == Some(json!(1)),
+            message,
+            TABLE,
+            ["1 of its 2 items", &got],
+        )?;
         let body = self.accepted(Operation::DescribeTable, &input)?;
         // The table and its index both hold the two keys of one item.
         let key_bytes = ["pk", "kept", "group", "a"].concat().len() as u64;
@@ -111,7 +117,13 @@ impl Client {
             let number = |member| body.pointer(&format!("{owner}/{member}"))?.as_u64();
             let is_right = number("ItemCount") == Some(1) && number(size) >= Some(key_bytes);
             let message = "a count or size is wrong six hours after the last change (TABLE-019)";
-            self.ensure(is_right, message, owner)?;
+            let expected = format!("ItemCount 1, and {size} of at least {key_bytes}");
+            let got = format!(
+                "ItemCount {} and {size} {}",
+                json!(number("ItemCount")),
+                json!(number(size))
+            );
+            self.ensure(is_right, message, TABLE, [&expected, &got])?;
         }
         let arn = string_at(&body, "/Table/TableArn").map(str::to_owned);
         self.required(arn, "TableArn")
@@ -146,12 +158,15 @@ impl Client {
                 ),
             ),
         ] {
-            let is_rejected =
-                self.outcome(operation, &input)? == Err(ErrorCode::ValidationException);
+            let error = self.outcome(operation, &input)?.err();
             self.ensure(
-                is_rejected,
+                error == Some(ErrorCode::ValidationException),
                 "an invalid request is not rejected as such",
-                subject,
+                TABLE,
+                [
+                    &format!("ValidationException for {subject}"),
+                    outcome_name(error),
+                ],
             )?;
         }
         Some(())
@@ -180,16 +195,25 @@ impl Client {
                     false => "a restore is rejected while fewer than 50 run (RESTORE-028)",
                 };
                 let expected = is_full.then_some(ErrorCode::LimitExceededException);
-                let outcome = error.map_or("no error".to_owned(), |code| format!("{code:?}"));
-                let seen = format!(
-                    "RestoreTableToPointInTime got {outcome} while at most {} restores were running",
+                let wanted = format!(
+                    "{} of RestoreTableToPointInTime, while at most {} restores are running",
+                    outcome_name(expected),
                     running.len()
                 );
-                self.ensure(error == expected, message, &seen)?;
+                self.ensure(
+                    error == expected,
+                    message,
+                    TABLE,
+                    [&wanted, outcome_name(error)],
+                )?;
                 if !is_full {
                     break;
                 }
-                self.ensure(now_us() < deadline_us, "no restore ends", TABLE)?;
+                let sides = [
+                    "an ACTIVE table within two hours",
+                    "50 tables that are still CREATING",
+                ];
+                self.ensure(now_us() < deadline_us, "no restore ends", TABLE, sides)?;
                 sleep_us(MINUTE_US).await;
             }
             running.push(target);

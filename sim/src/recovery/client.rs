@@ -1,4 +1,4 @@
-//! A client: sends requests over an unreliable network, records them, and retries.
+//! A client: records its calls, retries them as the SDKs do, and polls.
 //!
 //! Methods return `None` to abandon the current step. If the reason is a violation, they have already reported it.
 
@@ -6,7 +6,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use futures::channel::oneshot;
-use lookback_checker::history::{Entry, Fault};
+use lookback_checker::format_duration;
 use lookback_checker::relations::at;
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::time::{HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US};
@@ -16,22 +16,20 @@ use serde_json::{Value, json};
 
 use super::coverage::CoveragePoint;
 use super::driver::Driver;
+use super::network::Attempt;
 use crate::Guarantee;
 use crate::rng::{SeededRng, Stream};
-use crate::runtime::{self, now_us, sleep_us};
-use crate::system::CallResult;
+use crate::runtime::{now_us, sleep_us};
 
-const TIMEOUT_US: i64 = 8 * SECOND_US;
-/// The longest delay of a write. It exceeds the minute by which a backup's content may differ from the backup's time.
-const WRITE_DELAY_US_MAX: i64 = 90 * SECOND_US;
-/// The share of delayed writes that arrive only after their client has given up.
-const AFTER_TIMEOUT_PER_MILLE: u32 = 500;
+/// The attempts of an SDK in its standard mode. After them, the application pauses and begins again.
+const SDK_ATTEMPTS: u32 = 3;
 /// How long a client retries or polls before it reports the operation as unfinished: four times the 30 minutes
-/// that an export on DynamoDB must be given (EXPORT-FULL-018).
+/// that an export on DynamoDB must be given (EXPORT-FULL-018). Crashes and stalls do not count.
 const DEADLINE_US: i64 = 2 * HOUR_US;
 
 /// Errors that a later retry can resolve.
-const TRANSIENT_ERRORS: [ErrorCode; 3] = [
+const TRANSIENT_ERRORS: [ErrorCode; 4] = [
+    ErrorCode::InternalServerError,
     ErrorCode::ThrottlingException,
     ErrorCode::BackupInUseException,
     ErrorCode::ContinuousBackupsUnavailableException,
@@ -68,6 +66,28 @@ pub(super) struct Reply {
     /// The id of the last attempt, if it was recorded.
     pub id: Option<u64>,
     pub result: Result<Response, ErrorCode>,
+    /// When the first attempt was made.
+    pub began_us: i64,
+    /// Whether the service may have got the request more than once.
+    pub is_repeated: bool,
+}
+
+/// What a client polls for, in the words of a finding.
+#[derive(Clone, Copy)]
+pub(super) struct Goal {
+    /// What is wrong if it never comes.
+    pub promise: &'static str,
+    pub expected: &'static str,
+    /// What the responses show until then.
+    pub pending: &'static str,
+}
+
+/// A wait of a client for a response or a status.
+#[derive(Clone, Copy)]
+struct Patience {
+    started_us: i64,
+    /// The sum of the outages before it.
+    earlier_outages_us: i64,
 }
 
 impl Reply {
@@ -81,14 +101,6 @@ pub(super) fn body_of(response: &Response) -> Option<Value> {
     let mut body = Vec::new();
     response.to_json(&mut body);
     serde_json::from_slice(&body).ok()
-}
-
-#[derive(Clone, Copy, PartialEq)]
-enum NetworkFault {
-    RequestLost,
-    ResponseLost,
-    Delayed,
-    Duplicated,
 }
 
 /// Whether each attempt of this operation gets its own entry in the history.
@@ -131,25 +143,49 @@ impl Client {
         client
     }
 
-    /// Parses a JSON input as a request, and reports it if it is invalid. Like an SDK, it gives an export a token if that has none.
-    pub fn request(&self, operation: Operation, input: &Value) -> Option<Request> {
-        match Request::parse(operation, &serde_json::to_vec(input).ok()?) {
-            Ok(Request::ExportTableToPointInTime(mut export)) if export.client_token.is_none() => {
-                let number = self.driver.next_token_number.get();
-                self.driver.next_token_number.set(number + 1);
-                export.client_token = Some(format!("filled-in-{number}"));
-                Some(Request::ExportTableToPointInTime(export))
-            }
-            Ok(request) => Some(request),
-            Err(error) => self.fail("a generated request is invalid", format!("{error:?}")),
-        }
+    /// What this client's clock shows. The times in its requests come from it.
+    pub fn now_us(&self) -> i64 {
+        self.driver.context.client_now_us(self.number)
     }
 
-    /// Makes one attempt. Returns its id in the history, if it was recorded, and its result.
-    ///
-    /// `table` is given for item operations, the only requests that may be delivered after their timeout.
-    pub async fn send(&self, request: Request, table: Option<&str>) -> (Option<u64>, CallResult) {
-        let (driver, operation) = (&self.driver, request.operation());
+    /// Parses a JSON input as a request, and reports it if it is invalid.
+    pub fn request(&self, operation: Operation, input: &Value) -> Option<Request> {
+        self.request_with_token(operation, input, self.new_token_number())
+    }
+
+    fn new_token_number(&self) -> u32 {
+        let numbers = &self.driver.next_token_number;
+        numbers.replace(numbers.get() + 1)
+    }
+
+    /// Like an SDK, it fills in the idempotency token of an export or a transaction that has none.
+    fn request_with_token(
+        &self,
+        operation: Operation,
+        input: &Value,
+        number: u32,
+    ) -> Option<Request> {
+        let mut request = match Request::parse(operation, &serde_json::to_vec(input).ok()?) {
+            Ok(request) => request,
+            Err(error) => {
+                let sides = ["a request that the API model admits", &error.to_string()];
+                return self.fail("a generated request is invalid", operation.name(), sides);
+            }
+        };
+        let token = match &mut request {
+            Request::ExportTableToPointInTime(export) => Some(&mut export.client_token),
+            Request::TransactWriteItems(transaction) => Some(&mut transaction.client_request_token),
+            _ => None,
+        };
+        if let Some(token @ None) = token {
+            *token = Some(format!("token-{number}"));
+        }
+        Some(request)
+    }
+
+    /// Makes one attempt. `table` is given for item operations, the only requests that may be delivered after their timeout.
+    pub async fn send(&self, request: Request, table: Option<&str>) -> Attempt {
+        let operation = request.operation();
         let starts_job = JOB_OPERATIONS.contains(&operation.name());
         if let Role::Following(channels) = &self.role
             && (starts_job || table.is_some() || INTERRUPTIONS.contains(&operation))
@@ -158,139 +194,53 @@ impl Client {
             drop(begin);
             started.await.ok();
         }
-        let recorder = &driver.context.recorder;
-        let id = records_each_attempt(operation).then(|| recorder.call(self.number, &request));
-        let fault = self.pick_network_fault(id, starts_job);
-        // The request may still arrive later, so no new table may reuse this name.
-        if let Some(table) = table.filter(|_| fault.is_some()) {
-            self.state().retired_names.insert(table.to_owned());
-        }
-        let result = runtime::within_us(TIMEOUT_US, self.transmit(request, fault, table.is_some()))
-            .await
-            .flatten();
-        if let Some(id) = id {
-            recorder.returned(id, result.as_ref());
-        }
-        if let (Role::Leading(started), true, Some(Ok(_))) = (&self.role, starts_job, &result) {
-            drop(started.take());
-        }
-        let outcome = match &result {
-            Some(Ok(_)) => "ok",
-            Some(Err(error)) => error.code.name(),
-            None => "no answer",
+        let restored_table = match &request {
+            Request::RestoreTableFromBackup(it) => Some(it.target_table_name.clone()),
+            Request::RestoreTableToPointInTime(it) => Some(it.target_table_name.clone()),
+            _ => None,
         };
-        let (log, name) = (&driver.context.log, format!("c{}", self.number));
-        log.event(&name, operation.name(), format_args!("{outcome}"));
-        log.trace(&name, "response", format_args!("{result:?}"));
-        if matches!(&result, Some(Err(error)) if error.code == ErrorCode::ThrottlingException) {
-            self.count(CoveragePoint::Throttled);
-            self.count_if(
-                operation == Operation::CreateBackup,
-                CoveragePoint::BackupThrottled,
-            );
+        let is_duplicated = starts_job && matches!(self.role, Role::Repeating);
+        let is_recorded = records_each_attempt(operation);
+        let attempt = self
+            .attempt(request, is_recorded, table.is_some(), is_duplicated)
+            .await;
+        if attempt.is_in_doubt && attempt.result.is_none() {
+            let mut state = self.state();
+            // The request may still arrive later, so no new table may reuse this name.
+            state.retired_names.extend(table.map(str::to_owned));
+            state.doubtful_tables.extend(restored_table);
         }
-        (id, result)
-    }
-
-    /// Randomly picks a network fault for a call, or none, and records it.
-    fn pick_network_fault(&self, call: Option<u64>, starts_job: bool) -> Option<NetworkFault> {
-        let scenario = &self.driver.scenario;
-        let faults = [
-            (
-                NetworkFault::RequestLost,
-                "request-dropped",
-                scenario.lost_per_mille / 2,
-            ),
-            (
-                NetworkFault::ResponseLost,
-                "answer-dropped",
-                scenario.lost_per_mille.div_ceil(2),
-            ),
-            (NetworkFault::Delayed, "delayed", scenario.late_per_mille),
-            (
-                NetworkFault::Duplicated,
-                "duplicated",
-                scenario.duplicated_per_mille,
-            ),
-        ];
-        let (fault, kind, _) =
-            faults
-                .into_iter()
-                .find(|(fault, _, per_mille)| match self.role {
-                    Role::Direct => false,
-                    Role::Repeating if starts_job => *fault == NetworkFault::Duplicated,
-                    _ => self.rng.chance(*per_mille),
-                })?;
-        let context = &self.driver.context;
-        context
-            .log
-            .event("fault", kind, format_args!("c{}", self.number));
-        context.recorder.push(Entry::Fault(Fault {
-            at_us: now_us(),
-            kind: kind.to_owned(),
-            call,
-            note: None,
-        }));
-        Some(fault)
-    }
-
-    /// Carries a request to the store and its response back. Never resolves if the request or the response is lost.
-    async fn transmit(
-        &self,
-        request: Request,
-        fault: Option<NetworkFault>,
-        may_arrive_late: bool,
-    ) -> CallResult {
-        let latency = || sleep_us(self.rng.between(200, 3_000));
-        let deliver = |request| Rc::clone(&self.driver.store).call(self.number, request);
-        let never_respond = |point| {
-            self.count(point);
-            std::future::pending()
-        };
-        if let Role::Direct = self.role {
-            return deliver(request).await;
-        }
-        latency().await;
-        let result = match fault {
-            None => deliver(request).await,
-            Some(NetworkFault::RequestLost) => never_respond(CoveragePoint::RequestLost).await,
-            Some(NetworkFault::ResponseLost) => {
-                deliver(request).await;
-                never_respond(CoveragePoint::ResponseLost).await
-            }
-            Some(NetworkFault::Delayed)
-                if may_arrive_late && self.rng.chance(AFTER_TIMEOUT_PER_MILLE) =>
-            {
-                self.deliver_later(request, TIMEOUT_US);
-                never_respond(CoveragePoint::ArrivesAfterTimeout).await
-            }
-            Some(NetworkFault::Delayed) => {
-                sleep_us(self.rng.between(0, TIMEOUT_US - SECOND_US)).await;
-                deliver(request).await
-            }
-            Some(NetworkFault::Duplicated) => {
-                self.count(CoveragePoint::Duplicated);
-                let first = deliver(request.clone()).await;
-                if may_arrive_late {
-                    self.deliver_later(request, 0);
-                } else {
-                    latency().await;
-                    deliver(request).await;
+        match &attempt.result {
+            Some(Ok(_)) if starts_job => {
+                if let Role::Leading(started) = &self.role {
+                    drop(started.take());
                 }
-                first
             }
-        };
-        latency().await;
-        result
+            Some(Err(error)) if error.code == ErrorCode::ThrottlingException => {
+                self.count(CoveragePoint::Throttled);
+                let is_backup = operation == Operation::CreateBackup;
+                self.count_if(is_backup, CoveragePoint::BackupThrottled);
+            }
+            _ => {}
+        }
+        attempt
     }
 
-    fn deliver_later(&self, request: Request, delay_us_min: i64) {
-        let delay = sleep_us(self.rng.between(delay_us_min, WRITE_DELAY_US_MAX));
-        let (store, number) = (Rc::clone(&self.driver.store), self.number);
-        self.driver.spawn(async move {
-            delay.await;
-            store.call(number, request).await;
-        });
+    /// Sends a request on items as an SDK does: the same one again if no response arrives, a few times.
+    pub async fn send_as_sdk(&self, request: Request, table: &str) -> Attempt {
+        for retry in 1..SDK_ATTEMPTS {
+            let attempt = self.send(request.clone(), Some(table)).await;
+            if attempt.result.is_some() {
+                return attempt;
+            }
+            self.pause_as_sdk(retry).await;
+        }
+        self.send(request, Some(table)).await
+    }
+
+    /// The exponential backoff of the SDKs, with full jitter.
+    async fn pause_as_sdk(&self, retry: u32) {
+        sleep_us(self.rng.between(0, SECOND_US << (retry - 1))).await;
     }
 
     /// Retries after timeouts and transient errors. Any other error is a violation unless it is in `allowed_errors`.
@@ -301,23 +251,19 @@ impl Client {
         allowed_errors: &[ErrorCode],
     ) -> Option<Reply> {
         let request = self.request(operation, input)?;
-        self.call_parsed(&request, allowed_errors).await
+        self.retry(|| Some(request.clone()), allowed_errors).await
     }
 
-    /// Like [`Self::call`], with a new input for each attempt.
+    /// Like [`Self::call`], with a new input for each attempt. The token stays the same.
     pub async fn call_with(
         &self,
         operation: Operation,
         mut input: impl FnMut() -> Value,
         allowed_errors: &[ErrorCode],
     ) -> Option<Reply> {
-        self.retry(|| self.request(operation, &input()), allowed_errors)
-            .await
-    }
-
-    /// Like [`Self::call`], for a request that is parsed already.
-    async fn call_parsed(&self, request: &Request, allowed_errors: &[ErrorCode]) -> Option<Reply> {
-        self.retry(|| Some(request.clone()), allowed_errors).await
+        let number = self.new_token_number();
+        let request = || self.request_with_token(operation, &input(), number);
+        self.retry(request, allowed_errors).await
     }
 
     async fn retry(
@@ -325,26 +271,52 @@ impl Client {
         mut next_request: impl FnMut() -> Option<Request>,
         allowed_errors: &[ErrorCode],
     ) -> Option<Reply> {
-        let started_us = now_us();
+        let (patience, mut is_repeated, mut attempts) = (self.patience(), false, 0);
         loop {
             let request = next_request()?;
             let operation = request.operation();
-            let (id, result) = self.send(request, None).await;
-            let reply = |result| Some(Reply { id, result });
-            match result {
-                Some(Ok(response)) => return reply(Ok(response)),
+            let attempt = self.send(request, None).await;
+            is_repeated |= attempt.is_in_doubt;
+            let reply = |result| Reply {
+                id: attempt.id,
+                result,
+                began_us: patience.started_us,
+                is_repeated,
+            };
+            let outcome = match attempt.result {
+                Some(Ok(response)) => return Some(reply(Ok(response))),
                 Some(Err(error)) if allowed_errors.contains(&error.code) => {
-                    return reply(Err(error.code));
+                    return Some(reply(Err(error.code)));
                 }
                 Some(Err(error)) if !TRANSIENT_ERRORS.contains(&error.code) => {
-                    return self.fail(
-                        "a valid request is rejected",
-                        format!("{} ({error})", operation.name()),
-                    );
+                    return self.reject(operation, &error);
                 }
-                _ => self.back_off(operation, started_us).await?,
+                Some(Err(error)) => error.code.name(),
+                None => "no response",
+            };
+            attempts += 1;
+            if attempts % SDK_ATTEMPTS > 0 {
+                self.pause_as_sdk(attempts % SDK_ATTEMPTS).await;
+            } else if !self.back_off(patience).await {
+                let expected = format!(
+                    "a response to {} within {}",
+                    operation.name(),
+                    format_duration(DEADLINE_US)
+                );
+                let got = format!("{outcome}, in the last of {attempts} attempts");
+                return self.fail("a call never succeeds", operation.name(), [&expected, &got]);
             }
         }
+    }
+
+    /// Reports that a valid request has got this error.
+    pub fn reject<T>(&self, operation: Operation, error: &impl std::fmt::Display) -> Option<T> {
+        let expected = format!("a success of {}", operation.name());
+        self.fail(
+            "a valid request is rejected",
+            operation.name(),
+            [&expected, &error.to_string()],
+        )
     }
 
     /// Repeats a call until `extract` accepts its body, which is `null` after one of `allowed_errors`.
@@ -353,10 +325,11 @@ impl Client {
         operation: Operation,
         input: &Value,
         allowed_errors: &[ErrorCode],
+        goal: Goal,
         extract: impl Fn(&Value) -> Option<T>,
     ) -> Option<T> {
         let extract = |reply: Reply| extract(&reply.body().unwrap_or_default());
-        self.poll_replies(operation, input, allowed_errors, extract)
+        self.poll_replies(operation, input, allowed_errors, goal, extract)
             .await
     }
 
@@ -366,14 +339,28 @@ impl Client {
         operation: Operation,
         input: &Value,
         allowed_errors: &[ErrorCode],
+        goal: Goal,
         extract: impl Fn(Reply) -> Option<T>,
     ) -> Option<T> {
-        let (started_us, request) = (now_us(), self.request(operation, input)?);
+        let (patience, request) = (self.patience(), self.request(operation, input)?);
         loop {
-            if let Some(value) = extract(self.call_parsed(&request, allowed_errors).await?) {
+            let reply = self.retry(|| Some(request.clone()), allowed_errors).await?;
+            let error = reply.result.as_ref().err().map(|code| code.name());
+            if let Some(value) = extract(reply) {
                 return Some(value);
             }
-            self.back_off(operation, started_us).await?;
+            if !self.back_off(patience).await {
+                let subject = input.as_object()?.values().filter_map(Value::as_str);
+                let subject = subject.max_by_key(|it| it.len()).unwrap_or_default();
+                let expected = format!("{} within {}", goal.expected, format_duration(DEADLINE_US));
+                let got = format!(
+                    "{} from {} of {subject}, still after {}",
+                    error.unwrap_or(goal.pending),
+                    operation.name(),
+                    format_duration(now_us() - patience.started_us)
+                );
+                return self.fail(goal.promise, subject, [&expected, &got]);
+            }
         }
     }
 
@@ -401,21 +388,29 @@ impl Client {
             pages.extend(reply.result);
             let Some(next) = next else { return Some(pages) };
             if pages.len() > 10_000 {
-                return self.fail("the pages do not end", operation.name());
+                let sides = ["a last page", "10,000 pages that each name a further one"];
+                return self.fail("the pages do not end", operation.name(), sides);
             }
             input.as_object_mut()?.insert(cursor.1.to_owned(), next);
         }
     }
 
-    /// Pauses before a retry. After [`DEADLINE_US`], reports the operation as unfinished and returns `None`.
-    async fn back_off(&self, operation: Operation, started_us: i64) -> Option<()> {
-        let elapsed_us = now_us() - started_us;
-        if elapsed_us > DEADLINE_US {
-            self.report_unfinished(operation);
-            return None;
+    fn patience(&self) -> Patience {
+        Patience {
+            started_us: now_us(),
+            earlier_outages_us: self.driver.context.injector.outages_us.get(),
+        }
+    }
+
+    /// Pauses, and returns whether to try again: not after [`DEADLINE_US`].
+    async fn back_off(&self, patience: Patience) -> bool {
+        let elapsed_us = now_us() - patience.started_us;
+        let outages_us = self.patience().earlier_outages_us - patience.earlier_outages_us;
+        if elapsed_us - outages_us > DEADLINE_US {
+            return false;
         }
         sleep_us((3 * elapsed_us).clamp(300 * MILLISECOND_US, 5 * MINUTE_US)).await;
-        Some(())
+        true
     }
 }
 

@@ -56,14 +56,34 @@ crate::sometimes::coverage_points! {
     BadItemsImported "import-with-bad-items";
     /// Expiry times are renewed, and time to live is disabled and enabled again.
     ExpiryRenewed "expiry-renewed-and-disabled";
-    /// An export or an import fails because the object store does.
+    /// An export or an import fails after a fault.
     ExportOrImportFailed "transfer-failed";
-    /// A request is lost.
-    RequestLost "request-lost";
     /// A call is executed, and its response is lost.
     ResponseLost "response-lost";
     /// A call on an item arrives after its client has given up.
     ArrivesAfterTimeout "call-after-its-timeout";
     /// A request arrives twice.
     Duplicated "request-duplicated";
+    /// A client finds the service down.
+    ConnectionRefused "connection-refused";
+    /// A crash ends a call that is under way.
+    CallEndedByCrash "call-ended-by-a-crash";
+    /// A request waits for the end of a stall.
+    CallWaitsForStall "call-waits-for-a-stall";
+    /// A backup is restored although the service has crashed while it was CREATING.
+    CrashDuringBackup "crash-during-a-backup";
+    /// A restore ends although the service has crashed during it.
+    CrashDuringRestore "crash-during-a-restore";
+    /// An export completes although the service has crashed during it.
+    CrashDuringExport "crash-during-an-export";
+    /// An import ends although the service has crashed during it.
+    CrashDuringImport "crash-during-an-import";
+    /// A table is deleted although the service has crashed during the deletion.
+    CrashDuringDeletion "crash-during-a-deletion";
+    /// After a fault of the service, a table is restored to a time before it.
+    RestoredToBeforeFault "restore-to-before-a-fault";
+    /// A restore whose response never arrived has made an ACTIVE table.
+    UnansweredRestoreEnds "unanswered-restore-ends";
+    /// An export is requested again with its token, and no second export appears.
+    ExportRetried "export-retried";
 }

@@ -8,10 +8,10 @@ use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{RemoteHandle, join};
 use lookback_protocol::time::{DAY_US, MILLISECOND_US, SECOND_US};
-use lookback_protocol::wire::Operation;
 use lookback_traffic::dataset::{Activity, ContentsCache};
 use lookback_traffic::recovery::situation::Pair;
 use lookback_traffic::recovery::{Id, Step};
+use serde_json::Value;
 
 use super::Scenario;
 use super::backups::Backup;
@@ -20,8 +20,8 @@ use super::coverage::CoveragePoint;
 use super::exports::Export;
 use super::tables::Table;
 use crate::run::WorkloadResult;
-use crate::runtime::{self, EPOCH_US, Sleep, now_us, sleep_us};
-use crate::{AdminStats, Guarantee, RunContext, Store};
+use crate::runtime::{self, EPOCH_US, Sleep, sleep_us};
+use crate::{AdminStats, BrokenPromise, Guarantee, RunContext, Store, time};
 
 /// The minimum virtual duration of a run: longer than the 35 days for which DynamoDB keeps SYSTEM backups and
 /// point-in-time recovery data.
@@ -59,8 +59,14 @@ pub(super) struct State {
     pub contents: ContentsCache,
     /// Table names that are never reused, because a delayed write to such a table may still arrive.
     pub retired_names: BTreeSet<String>,
-    /// Descriptions of the operations that did not finish before the clients' deadline.
-    pub unfinished: Vec<String>,
+    /// The tables that a restore without a response may have created.
+    pub doubtful_tables: Vec<String>,
+    /// The short number that stands for each id in the names of tables.
+    pub name_numbers: BTreeMap<Id, usize>,
+    /// The number of CreateBackup steps so far.
+    pub backup_count: u32,
+    /// By the ARN of a table: how many of its exports the calls so far may have started.
+    pub export_counts: BTreeMap<String, usize>,
 }
 
 /// Executes the scenario's steps in order, waits out the run's minimum duration, and records the final state.
@@ -92,35 +98,46 @@ pub(super) async fn run(
         driver.spawn(async move { client.check_life_of_expiry().await });
     }
     let mut completed_in_a_row = 0;
-    for step in &scenario.steps {
+    let (injector, log) = (&driver.context.injector, &driver.context.log);
+    for (position, step) in scenario.steps.iter().enumerate() {
         if let Step::Crossed { pair, steps, .. } = *step {
             let mut counts = driver.coverage_counts.borrow_mut();
             *counts.entry(pair.name()).or_default() +=
                 u64::from(completed_in_a_row >= usize::from(steps));
             continue;
         }
-        driver
-            .context
-            .log
-            .event("program", "step", format_args!("{step:?}"));
+        injector.begin_step(position);
+        if log.is_tracing() {
+            log.trace(
+                "program",
+                &format!("step {position}"),
+                format_args!("{}", name_of(step)),
+            );
+        }
         let completed = client.execute(step).await.is_some();
+        client.audit_after_fault().await;
         completed_in_a_row = if completed { completed_in_a_row + 1 } else { 0 };
         client.check_invariants();
         let mut admin_stats = driver.admin_stats.borrow_mut();
         admin_stats.begun += 1;
         admin_stats.ended += u32::from(completed);
     }
+    injector.begin_step(scenario.steps.len());
     Sleep::until(EPOCH_US + DURATION_US_MIN).await;
     driver.finish_tasks().await;
     client.record_final_state().await;
     driver.finish_tasks().await;
+    injector.end().await;
+    if injector.has_struck() {
+        client.audit_everything().await;
+    }
     // These checks vary only with the store's settings.
     if scenario.seed % 4 == 1 {
         client.check_bounds().await;
     }
     client.check_invariants();
     WorkloadResult {
-        unfinished: driver.state.take().unfinished,
+        unfinished: Vec::new(),
         admin_stats: driver.admin_stats.take(),
         // How often each edge case occurred.
         sometimes: driver.coverage_counts.take(),
@@ -128,7 +145,21 @@ pub(super) async fn run(
     }
 }
 
+/// The name under which a plan lists a step.
+fn name_of(step: &Step) -> String {
+    match serde_json::json!(step) {
+        Value::Object(step) => String::from_iter(step.keys().cloned()),
+        name => name.as_str().unwrap_or_default().to_owned(),
+    }
+}
+
 impl Driver {
+    /// Counts an occurrence of an edge case if the condition holds.
+    pub fn count_if(&self, condition: bool, point: CoveragePoint) {
+        let mut counts = self.coverage_counts.borrow_mut();
+        *counts.entry(point.name()).or_default() += u64::from(condition);
+    }
+
     /// Starts a task that the run waits for.
     pub fn spawn<T>(&self, future: impl Future<Output = T> + 'static) {
         let (task, handle) = async { drop(future.await) }.remote_handle();
@@ -157,28 +188,40 @@ impl Client {
 
     /// Counts an occurrence of an edge case if the condition holds.
     pub fn count_if(&self, condition: bool, point: CoveragePoint) {
-        let mut counts = self.driver.coverage_counts.borrow_mut();
-        *counts.entry(point.name()).or_default() += u64::from(condition);
+        self.driver.count_if(condition, point);
+    }
+
+    /// Counts an occurrence of an edge case if the service has crashed since this time.
+    pub fn count_if_crashed(&self, since_us: i64, point: CoveragePoint) {
+        let crash_us = self.driver.context.injector.last_crash_us.get();
+        self.count_if(crash_us >= Some(since_us), point);
+    }
+
+    /// How far the times that the service reports may be from the true ones.
+    pub fn clock_error_us_max(&self) -> i64 {
+        let (least_us, greatest_us) = time::clock_error_extremes_us();
+        greatest_us.max(-least_us)
     }
 
     /// Reports a violation. `subject` says where it occurred, such as a table or an ARN. Returns `None`, which abandons
     /// the step.
     pub fn fail<T>(
         &self,
-        violation_message: &'static str,
-        subject: impl Into<String>,
+        promise: &'static str,
+        subject: &str,
+        [expected, got]: [&str; 2],
     ) -> Option<T> {
+        let violation = BrokenPromise {
+            promise,
+            subject: subject.to_owned(),
+            expected: expected.to_owned(),
+            got: got.to_owned(),
+        };
+        let (log, actor) = (&self.driver.context.log, format_args!("c{}", self.number));
+        log.trace(actor, "FAIL", format_args!("{promise}"));
         let mut admin_stats = self.driver.admin_stats.borrow_mut();
-        admin_stats.add_violation(self.tested.get(), violation_message, subject.into());
+        admin_stats.add_violation(self.tested.get(), violation);
         None
-    }
-
-    /// Reports an operation that did not finish before the clients' deadline.
-    pub fn report_unfinished(&self, operation: Operation) {
-        let description = format!("waiting on {}", operation.name());
-        self.state().unfinished.push(description);
-        let mut admin_stats = self.driver.admin_stats.borrow_mut();
-        admin_stats.failed_guarantees.extend(self.tested.get());
     }
 
     /// Runs a part of a step, whose failures break this guarantee.
@@ -193,25 +236,30 @@ impl Client {
     pub fn ensure(
         &self,
         condition: bool,
-        violation_message: &'static str,
+        promise: &'static str,
         subject: &str,
+        sides: [&str; 2],
     ) -> Option<()> {
         if condition {
             Some(())
         } else {
-            self.fail(violation_message, subject)
+            self.fail(promise, subject, sides)
         }
     }
 
     /// Returns `value`, which was read from the field `member` of a response. If it is missing, reports a violation, so
     /// that the step is not skipped silently.
     pub fn required<T>(&self, value: Option<T>, member: &str) -> Option<T> {
-        value.or_else(|| self.fail("a response lacks this field", member))
+        value.or_else(|| {
+            let sides = [&format!("a response with {member}"), "one without it"];
+            self.fail("a response lacks a field", member, sides)
+        })
     }
 
     fn check_invariants(&self) {
         if let Some(violation) = self.driver.store.violated_invariant() {
-            self.fail::<()>("an invariant of the store is violated", violation);
+            let sides = ["a state that keeps all invariants", &violation];
+            self.fail::<()>("an invariant of the store is violated", "the store", sides);
         }
     }
 
@@ -238,7 +286,7 @@ impl Client {
             } => self.create_table(target, data, has_indexes).await,
             Step::Write { table } => self.write_next_batch(table, Activity::Write).await,
             Step::WriteExpiring { table } => {
-                let now_s = (now_us() / SECOND_US).unsigned_abs();
+                let now_s = (self.now_us() / SECOND_US).unsigned_abs();
                 self.write_next_batch(table, Activity::PutExpiring(now_s))
                     .await
             }
@@ -251,9 +299,7 @@ impl Client {
             Step::WaitForLag => Some(()),
             Step::WriteAs { table, activity } => self.write_next_batch(table, activity).await,
             Step::Mark { mark } => {
-                // The time is that of the client's skewed clock.
-                let skew_ms = i64::from(self.driver.scenario.clock_skew_ms_max);
-                let at_ms = now_us() / MILLISECOND_US + 1 + self.rng.between(-skew_ms, skew_ms);
+                let at_ms = self.now_us() / MILLISECOND_US + 1;
                 self.save_time(mark, at_ms * MILLISECOND_US)
             }
             Step::MarkAfter {
@@ -316,8 +362,11 @@ impl Client {
                 ..
             } => self.import_files(data, format, objects, target).await,
             Step::Change { table, change } => self.toggle_setting(table, change).await,
-            Step::ListBackups { table } => self.list_backups(Some(&self.table(table)?.name)).await,
-            Step::ListExports { table } => self.list_exports(table).await,
+            Step::ListBackups { table } => self
+                .list_backups(Some(&self.table(table)?.name))
+                .await
+                .map(drop),
+            Step::ListExports { table } => self.list_exports(table).await.map(drop),
             Step::Burst { table, burst } => self.burst(table, burst).await,
             _ => self.unsupported(step),
         }
@@ -327,7 +376,8 @@ impl Client {
     pub fn unsupported(&self, step: &impl std::fmt::Debug) -> Option<()> {
         self.fail(
             "the simulation does not implement this step",
-            format!("{step:?}"),
+            "the plan",
+            ["a step that this release runs", &format!("{step:?}")],
         )
     }
 

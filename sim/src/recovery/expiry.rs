@@ -120,7 +120,13 @@ impl Client {
             _ => None,
         }));
         keys.sort_unstable();
-        let subject = format!("{TABLE} has {keys:?} instead of {expected:?}");
-        self.ensure(keys == expected, violation_message, &subject)
+        let sides =
+            [expected, &keys].map(|keys| format!("the items with the keys {}", keys.join(", ")));
+        self.ensure(
+            keys == expected,
+            violation_message,
+            TABLE,
+            sides.each_ref().map(String::as_str),
+        )
     }
 }

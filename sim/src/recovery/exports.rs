@@ -2,15 +2,12 @@
 //! verifies afterwards.
 
 use std::ops::Range;
-use std::rc::Rc;
 use std::sync::Arc;
 
 use lookback_checker::history::Artefact;
-use lookback_formats::manifest::{FileEntry, Summary};
-use lookback_formats::{Md5, RecordReader};
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::export::{Change, ExportRecord};
-use lookback_protocol::time::{DAY_US, MINUTE_US, SECOND_US};
+use lookback_protocol::time::{DAY_US, MINUTE_US};
 use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::{Operation, Response};
 use lookback_traffic::artefact::{
@@ -19,19 +16,19 @@ use lookback_traffic::artefact::{
 use lookback_traffic::recovery::{Format, Id, Scope};
 use serde_json::{Value, json};
 
-use super::OBJECT_STORE_FAILURE;
 use super::backups::wait_until_restorable;
-use super::client::{Client, Reply, Role, epoch_seconds, merged, string_at, timestamp_us_at};
+use super::client::{Client, Goal, Reply, epoch_seconds, merged, string_at, timestamp_us_at};
 use super::coverage::CoveragePoint;
+use super::export_files;
+use super::faults::CLOCK_ERROR_MS_MAX;
 use super::imports::BAD_ITEMS_FAILURE;
 use super::writers::sent_us;
 use crate::Guarantee;
-use crate::runtime::{now_us, sleep_us};
+use crate::runtime::now_us;
 
 pub(super) const BUCKET: &str = "simulation";
 /// The attribute by which filtered exports select items. Only the concurrent writers' items have it.
 const FILTER_ATTRIBUTE: &str = "writer";
-const READ_ATTEMPTS: usize = 100;
 
 /// A completed export.
 #[derive(Clone)]
@@ -43,6 +40,7 @@ pub(super) struct Export {
     arn: String,
     /// The id, in the history, of the call that started it.
     call_id: Option<u64>,
+    requested_us: i64,
     export_time_us: Option<i64>,
     records: Vec<ExportRecord>,
 }
@@ -97,11 +95,13 @@ impl Client {
 
     fn export_input(&self, table: Id, format: Format, request_fields: Value) -> Option<Value> {
         let input = json!({ "TableArn": self.table(table)?.arn, "S3Bucket": BUCKET, "ExportFormat": format.name() });
-        let token = matches!(self.role, Role::Repeating).then(|| format!("export-{}", self.number));
-        Some(merged(
-            merged(input, json!({ "ClientToken": token })),
-            request_fields,
-        ))
+        // Counted before the request, because an overlapping step may list the export at once.
+        *self
+            .state()
+            .export_counts
+            .entry(self.table(table)?.arn)
+            .or_default() += 1;
+        Some(merged(input, request_fields))
     }
 
     /// Exports the table as of `at_us`, or as of now, and reads the files.
@@ -150,7 +150,10 @@ impl Client {
     /// checker would take the omitted items for lost ones.
     async fn export_filtered(&self, table: Id, format: Format) -> Option<Export> {
         let filter = json!({ "FilterExpression": "attribute_exists(#a)", "ExpressionAttributeNames": { "#a": FILTER_ATTRIBUTE } });
-        let settled_us = self.exact_writes_us(table, 0..now_us() - MINUTE_US);
+        let settled_us = self.exact_writes_us(
+            table,
+            0..now_us() - MINUTE_US - 2 * CLOCK_ERROR_MS_MAX * 1_000,
+        );
         let export = self.run_export(table, format, None, Some(filter)).await?;
         let is_exported = |at_us: &i64| {
             let value = AttributeValue::S(at_us.to_string().into());
@@ -159,20 +162,18 @@ impl Client {
                 .iter()
                 .any(|it| it.get(FILTER_ATTRIBUTE) == Some(&value))
         };
-        self.ensure(
-            settled_us.iter().all(is_exported),
-            "an export lacks an item that matches its filter (EXPORT-FULL-023)",
-            &export.arn,
-        )?;
-        let all_match_filter = export
-            .items()
-            .iter()
-            .all(|item| item.contains_key(FILTER_ATTRIBUTE));
-        self.ensure(
-            all_match_filter,
-            "an exported item does not match the filter (EXPORT-FULL-023)",
-            &export.arn,
-        )?;
+        if let Some(at_us) = settled_us.iter().find(|it| !is_exported(it)) {
+            let promise = "an export lacks an item that matches its filter (EXPORT-FULL-023)";
+            let expected = format!("the item with {FILTER_ATTRIBUTE}: \"{at_us}\"");
+            let got = format!("{} other items", export.records.len());
+            return self.fail(promise, &export.arn, [&expected, &got]);
+        }
+        let items = export.items();
+        if let Some(item) = items.iter().find(|it| !it.contains_key(FILTER_ATTRIBUTE)) {
+            let promise = "an exported item does not match the filter (EXPORT-FULL-023)";
+            let expected = format!("only items with the attribute {FILTER_ATTRIBUTE}");
+            return self.fail(promise, &export.arn, [&expected, &json_of(item)]);
+        }
         Some(export)
     }
 
@@ -206,14 +207,12 @@ impl Client {
             .call(Operation::ExportTableToPointInTime, &input, &allowed_errors)
             .await?;
         // A period of 15 minutes to a day may be rejected only if it starts before the recovery window.
-        if reply.result.is_err() && (15 * MINUTE_US..=DAY_US).contains(&(to_us - from_us)) {
-            let source = self.table(table)?;
-            let violation_message = "a valid period is rejected (EXPORT-INCR-006, -007)";
-            self.ensure(
-                self.is_before_recovery_window(&source, from_us).await?,
-                violation_message,
-                &source.name,
-            )?;
+        if let Err(code) = reply.result
+            && (15 * MINUTE_US..=DAY_US).contains(&(to_us - from_us))
+        {
+            let promise = "a valid period is rejected (EXPORT-INCR-006, -007)";
+            self.ensure_before_recovery_window(&self.table(table)?, from_us, promise, code)
+                .await?;
         }
         let export = self.wait_and_read_export(&reply, table, format).await?;
         let changes = export.records.iter().filter_map(|record| match record {
@@ -221,30 +220,51 @@ impl Client {
             ExportRecord::Item(_) => None,
         });
         let changes: Vec<_> = changes.collect();
-        if let Some(violation_message) = broken_rule(&changes, (from_us, to_us)) {
+        if let Some(promise) = broken_rule(&changes, (from_us, to_us)) {
             let outside = changes
                 .iter()
-                .find_map(|change| outside_of_period(change, from_us..to_us));
-            return self.fail(violation_message, outside.unwrap_or(export.arn));
+                .find_map(|it| outside_of_period(it, from_us..to_us));
+            let expected = "one record for each changed item, with its keys and a WriteTimestampMicros inside the period";
+            let got = outside
+                .unwrap_or_else(|| format!("{} records that break this rule", changes.len()));
+            return self.fail(promise, &export.arn, [expected, &got]);
         }
-        if let Some(record) = changes.iter().find_map(dated_before_its_write) {
-            let violation_message =
-                "a record's time precedes the write of its new image (EXPORT-INCR-017)";
-            return self.fail(violation_message, record);
+        let clock_error_us = self.clock_error_us_max();
+        if let Some(got) = changes
+            .iter()
+            .find_map(|it| dated_before_its_write(it, clock_error_us))
+        {
+            let promise = "a record's time precedes the write of its new image (EXPORT-INCR-017)";
+            return self.fail(
+                promise,
+                &export.arn,
+                ["the time of the item's last write", &got],
+            );
         }
-        for at_us in self.exact_writes_us(table, from_us..to_us) {
+        // A wrong clock moves a write across the end of a period.
+        for at_us in self
+            .exact_writes_us(table, from_us..to_us)
+            .into_iter()
+            .filter(|_| clock_error_us == 0)
+        {
             self.ensure(
                 changes.iter().any(|it| it.write_timestamp_us == at_us),
                 "an incremental export lacks a write at an end of its period (EXPORT-INCR-003, -017)",
                 &export.arn,
+                [
+                    &format!("a record with the WriteTimestampMicros {at_us}, in the period from {from_us} until before {to_us}"),
+                    &format!("{} records with other times", changes.len()),
+                ],
             )?;
             self.count_if(at_us == from_us, CoveragePoint::WriteAtPeriodStart);
             self.count_if(at_us == to_us - 1, CoveragePoint::WriteAtPeriodEnd);
         }
         if new_image_only {
-            let has_none = changes.iter().all(|change| change.old_image.is_none());
-            let violation_message = "an export of new images has old ones (EXPORT-INCR-005)";
-            self.ensure(has_none, violation_message, &export.arn)?;
+            if let Some(change) = changes.iter().find(|it| it.old_image.is_some()) {
+                let promise = "an export of new images has old ones (EXPORT-INCR-005)";
+                let got = format!("an OldImage in {}", name_of_record(change));
+                return self.fail(promise, &export.arn, ["no OldImage", &got]);
+            }
         } else if let Some(items) = items_implied_by_old_images(&base.items(), &changes) {
             self.record_in_history(&export, "incremental-export", Some(from_us - 1), &items)?;
         }
@@ -281,6 +301,27 @@ impl Client {
         Some(())
     }
 
+    /// A request that has arrived more than once must have started one export at most.
+    async fn check_export_count(&self, reply: &Reply, table: Id) -> Option<()> {
+        let arn = self.table(table)?.arn;
+        if !reply.is_repeated {
+            *self.state().export_counts.get_mut(&arn)? -= usize::from(reply.result.is_err());
+            return Some(());
+        }
+        let listed = self.list_exports(table).await?;
+        let requested_count = *self.state().export_counts.get(&arn)?;
+        let expected =
+            format!("at most {requested_count} exports of {arn}, one for each ClientToken");
+        self.ensure(
+            listed <= requested_count,
+            "a repeated request starts a second export (EXPORT-API-001)",
+            string_at(&reply.body()?, "/ExportDescription/ExportArn")?,
+            [&expected, &format!("{listed} exports from ListExports")],
+        )?;
+        self.count(CoveragePoint::ExportRetried);
+        Some(())
+    }
+
     /// Waits for an export, if it was accepted, and reads its files.
     async fn wait_and_read_export(
         &self,
@@ -288,6 +329,7 @@ impl Client {
         table: Id,
         format: Format,
     ) -> Option<Export> {
+        self.check_export_count(start_reply, table).await?;
         let body = start_reply.body()?;
         let arn = self.required(
             string_at(&body, "/ExportDescription/ExportArn"),
@@ -296,6 +338,7 @@ impl Client {
         let input = json!({ "ExportArn": arn });
         let description = self
             .wait_until_completed(
+                start_reply,
                 Operation::DescribeExport,
                 &input,
                 "ExportDescription",
@@ -304,18 +347,15 @@ impl Client {
             .await?;
         let manifest =
             self.required(string_at(&description, "/ExportManifest"), "ExportManifest")?;
-        let Some(records) = self.read_records(manifest).await else {
-            return self.fail(
-                "the files of a completed export are missing or damaged (EXPORT-FORMAT-017)",
-                arn,
-            );
-        };
+        let records = self.read_records(arn, manifest).await?;
+        self.count_if_crashed(start_reply.began_us, CoveragePoint::CrashDuringExport);
         Some(Export {
             table,
             format,
             manifest: manifest.to_owned(),
             arn: arn.to_owned(),
             call_id: start_reply.id,
+            requested_us: start_reply.began_us,
             export_time_us: timestamp_us_at(&description, "/ExportTime"),
             records,
         })
@@ -325,6 +365,7 @@ impl Client {
     /// response holds in `description_field`. `status_pointer` is the JSON pointer of the status within that description.
     pub async fn wait_until_completed(
         &self,
+        start_reply: &Reply,
         operation: Operation,
         input: &Value,
         description_field: &str,
@@ -341,78 +382,116 @@ impl Client {
             }
             reply.body()?.get_mut(description_field).map(Value::take)
         };
-        let description = self
-            .poll_replies(operation, input, &[], if_finished)
-            .await?;
-        let code = string_at(&description, "/FailureCode").unwrap_or_default();
         let is_import = operation == Operation::DescribeImport;
-        if string_at(&description, status_pointer) == Some("COMPLETED")
-            || is_import && code == BAD_ITEMS_FAILURE
-        {
+        let goal = Goal {
+            promise: if is_import {
+                "an import never ends"
+            } else {
+                "an export never ends (EXPORT-FULL-018)"
+            },
+            expected: "the status COMPLETED or FAILED",
+            pending: "IN_PROGRESS",
+        };
+        let description = self
+            .poll_replies(operation, input, &[], goal, if_finished)
+            .await?;
+        let status = string_at(&description, status_pointer).unwrap_or_default();
+        let code = string_at(&description, "/FailureCode").unwrap_or_default();
+        if status == "COMPLETED" || is_import && code == BAD_ITEMS_FAILURE {
             return Some(description);
         }
-        let violation_message = match is_import {
-            true => "an import fails without a fault",
-            false => "an accepted export fails without a fault (EXPORT-FULL-018, EXPORT-FULL-019)",
-        };
-        self.ensure(code == OBJECT_STORE_FAILURE, violation_message, code)?;
+        // The run's own record excuses a failure, whatever reason the service gives.
+        let fault_us = self.driver.context.injector.transfer_fault_us.get();
+        self.ensure(
+            fault_us >= Some(start_reply.began_us),
+            match is_import {
+                true => "an import fails without a fault",
+                false => "an accepted export fails without a fault (EXPORT-FULL-018, EXPORT-FULL-019)",
+            },
+            input.as_object()?.values().next()?.as_str()?,
+            [
+                "the status COMPLETED, since the service has not crashed and S3 has not failed since the request",
+                &format!("the status {status}, with the FailureCode {code:?}"),
+            ],
+        )?;
         self.count(CoveragePoint::ExportOrImportFailed);
         None
     }
 
-    async fn read_object(&self, key: &str) -> Option<Rc<[u8]>> {
-        for _ in 0..READ_ATTEMPTS {
-            if let Some(bytes) = Rc::clone(&self.driver.store).object(key.to_owned()).await {
-                return Some(bytes);
-            }
-            sleep_us(SECOND_US).await;
-        }
-        None
-    }
-
-    /// Reads all records of an export. `None` if a file is unreadable, or if a checksum or the item count differs from
-    /// the manifests.
-    async fn read_records(&self, manifest: &str) -> Option<Vec<ExportRecord>> {
-        let summary = Summary::read(&self.read_object(manifest).await?).ok()?;
-        let format = lookback_formats::Format::from_name(&summary.output_format)?;
-        let mut records = Vec::new();
-        for file in
-            FileEntry::read_all(&self.read_object(&summary.manifest_files_s3_key).await?).ok()?
-        {
-            let bytes = self.read_object(&file.data_file_s3_key).await;
-            let bytes = bytes.filter(|bytes| Md5::of(bytes).to_base64() == file.md5_checksum)?;
-            for record in RecordReader::new(&*bytes, format) {
-                records.push(record.ok()?);
+    /// Reads all records of an export, and reports a file that is missing or does not match the manifests.
+    async fn read_records(&self, arn: &str, manifest: &str) -> Option<Vec<ExportRecord>> {
+        match export_files::read(&self.driver.store, manifest).await {
+            Ok(records) => Some(records),
+            Err([expected, got]) => {
+                let promise =
+                    "the files of a completed export are missing or damaged (EXPORT-FORMAT-017)";
+                self.fail(promise, arn, [&expected, &got])
             }
         }
-        (records.len() as u64 == summary.item_count).then_some(records)
     }
 
-    /// Checks that an earlier export's files have not changed.
+    /// Checks that an earlier export is still COMPLETED, and that its files have not changed.
     pub async fn read_export_again(&self, id: Id) -> Option<()> {
         let export = self.completed_export(id)?;
-        let is_unchanged = self.read_records(&export.manifest).await == Some(export.records);
+        let input = json!({ "ExportArn": export.arn });
+        let reply = self
+            .call(
+                Operation::DescribeExport,
+                &input,
+                &[ErrorCode::ExportNotFoundException],
+            )
+            .await?;
+        let body = reply.body().unwrap_or_default();
+        let status = string_at(&body, "/ExportDescription/ExportStatus");
+        let is_forgotten_in_time = status.is_none() && now_us() - export.requested_us > 89 * DAY_US;
         self.ensure(
-            is_unchanged,
+            status == Some("COMPLETED") || is_forgotten_in_time,
+            "a completed export does not stay so for 90 days (LIFECYCLE-007, EXPORT-API-015)",
+            &export.arn,
+            [
+                "the status COMPLETED",
+                status.unwrap_or("ExportNotFoundException"),
+            ],
+        )?;
+        let records = self.read_records(&export.arn, &export.manifest).await?;
+        let expected = format!("the {} records that were read first", export.records.len());
+        self.ensure(
+            records == export.records,
             "the files of an export have changed (SURVIVAL-011)",
             &export.arn,
+            [
+                &expected,
+                &format!("{} records that differ from them", records.len()),
+            ],
         )
     }
 
-    pub async fn list_exports(&self, table: Id) -> Option<()> {
+    /// Returns how many exports are listed.
+    pub async fn list_exports(&self, table: Id) -> Option<usize> {
         let input = json!({ "TableArn": self.table(table)?.arn, "MaxResults": 2 });
         let cursor = ("NextToken", "NextToken");
-        self.fetch_all_pages(Operation::ListExports, input, cursor)
-            .await
-            .map(drop)
+        let pages = self
+            .fetch_all_pages(Operation::ListExports, input, cursor)
+            .await?;
+        let counts = pages.iter().map(|page| match page {
+            Response::ListExports(page) => page.export_summaries.as_ref().map_or(0, Vec::len),
+            _ => 0,
+        });
+        Some(counts.sum())
     }
 }
 
 /// Names a record of an incremental export, for a report.
 fn name_of_record(change: &Change) -> String {
-    let keys = raw(&[Arc::new(change.keys.clone())]);
-    let key = String::from_iter(keys.iter().map(|json| json.get()));
-    format!("the record of {key} in an incremental export")
+    format!("the record of {}", json_of(&Arc::new(change.keys.clone())))
+}
+
+fn json_of(item: &Arc<Item>) -> String {
+    String::from_iter(
+        raw(std::slice::from_ref(item))
+            .iter()
+            .map(|json| json.get()),
+    )
 }
 
 /// Describes a record whose time is not in the period of its export.
@@ -430,9 +509,9 @@ fn outside_of_period(change: &Change, period_us: Range<i64>) -> Option<String> {
 }
 
 /// Describes a record whose time is earlier than the request that wrote its new image.
-fn dated_before_its_write(change: &Change) -> Option<String> {
+fn dated_before_its_write(change: &Change, clock_error_us: i64) -> Option<String> {
     let early_us = sent_us(change.new_image.as_deref()?)? - change.write_timestamp_us;
-    if early_us <= 0 {
+    if early_us <= clock_error_us {
         return None;
     }
     Some(format!(

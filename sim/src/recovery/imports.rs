@@ -156,6 +156,7 @@ impl Client {
         let input = json!({ "ImportArn": string_at(&body, "/ImportTableDescription/ImportArn") });
         let description = self
             .wait_until_completed(
+                &reply,
                 Operation::DescribeImport,
                 &input,
                 "ImportTableDescription",
@@ -169,15 +170,27 @@ impl Client {
             is_completed == (bad_count == 0)
                 && count("ErrorCount") == Some(bad_count)
                 && count("ImportedItemCount") == Some(items.len() as u64),
-            "the status or the counts of an import do not match its invalid items (IMPORT-016)",
-            &format!(
-                "the import of {} valid and {bad_count} invalid items has ImportStatus {}, ImportedItemCount {} and ErrorCount {}",
-                items.len(),
-                shown("ImportStatus"),
-                shown("ImportedItemCount"),
-                shown("ErrorCount")
-            ),
+            "the status or the counts of an import do not match its files (IMPORT-016)",
+            &name,
+            [
+                &format!(
+                    "ImportStatus {}, ImportedItemCount {} and ErrorCount {bad_count}",
+                    if bad_count == 0 {
+                        "COMPLETED"
+                    } else {
+                        "FAILED"
+                    },
+                    items.len()
+                ),
+                &format!(
+                    "ImportStatus {}, ImportedItemCount {} and ErrorCount {}",
+                    string_at(&description, "/ImportStatus").unwrap_or_default(),
+                    shown("ImportedItemCount"),
+                    shown("ErrorCount")
+                ),
+            ],
         )?;
+        self.count_if_crashed(reply.began_us, CoveragePoint::CrashDuringImport);
         self.count_if(bad_count > 0, CoveragePoint::BadItemsImported);
         let table = self.wait_for_new_table(name, data).await?;
         self.check_indexes(&table.name, &self.scan(&table.name).await?)

@@ -7,7 +7,7 @@ use lookback_protocol::time::{DAY_US, HOUR_US, MINUTE_US};
 use lookback_protocol::wire::Operation;
 use serde_json::{Value, json};
 
-use super::bounds::{TABLE, restore_input};
+use super::bounds::{TABLE, outcome_name, restore_input};
 use super::client::{Client, string_at};
 use super::exports::BUCKET;
 use crate::runtime::sleep_us;
@@ -41,7 +41,14 @@ impl Client {
             self.accepted(Operation::TransactWriteItems, &write)?;
             let count = self.accepted_text(Operation::GetItem, &read, "/Item/n/N")?;
             let message = "the token of a transaction does not last ten minutes (ITEM-019)";
-            self.ensure(count == expected, message, TABLE)?;
+            let wanted =
+                format!("the counter {expected} after a repetition {pause_minutes} minutes later");
+            self.ensure(
+                count == expected,
+                message,
+                TABLE,
+                [&wanted, &format!("the counter {count}")],
+            )?;
         }
         Some(())
     }
@@ -53,10 +60,19 @@ impl Client {
             sleep_us(pause_minutes * MINUTE_US).await;
             let setting = json!({ "Enabled": is_enabled, "AttributeName": "expires_s" });
             let input = json!({ "TableName": TABLE, "TimeToLiveSpecification": setting });
-            let is_accepted = self.outcome(Operation::UpdateTimeToLive, &input)?.is_ok();
+            let error = self.outcome(Operation::UpdateTimeToLive, &input)?.err();
             let message =
                 "time to live is not locked for half an hour to an hour after a change (TTL-004)";
-            self.ensure(is_accepted == is_due, message, TABLE)?;
+            let expected = match is_due {
+                true => "a success, over an hour after the last change",
+                false => "an error, half an hour after the last change",
+            };
+            self.ensure(
+                error.is_none() == is_due,
+                message,
+                TABLE,
+                [expected, outcome_name(error)],
+            )?;
         }
         Some(())
     }
@@ -74,11 +90,17 @@ impl Client {
         let backup = self.accepted(Operation::DescribeBackup, &json!({ "BackupArn": arn }))?;
         let size = backup.pointer("/BackupDescription/BackupDetails/BackupSizeBytes");
         let message = "a backup with an item has no size after half a day (BACKUP-DESCRIBE-013)";
-        self.ensure(size.and_then(Value::as_u64) > Some(0), message, &arn)?;
+        let sides = ["a BackupSizeBytes above 0", &json!(size).to_string()];
+        self.ensure(size.and_then(Value::as_u64) > Some(0), message, &arn, sides)?;
         let table = self.accepted(Operation::DescribeTable, &json!({ "TableName": "sized" }))?;
-        let is_counted = table.pointer("/Table/ItemCount") == Some(&json!(1));
+        let count = json!(table.pointer("/Table/ItemCount"));
         let message = "a restored table has a wrong item count after half a day (RESTORE-034)";
-        self.ensure(is_counted, message, "sized")
+        self.ensure(
+            count == 1,
+            message,
+            "sized",
+            ["ItemCount 1", &format!("ItemCount {count}")],
+        )
     }
 
     async fn check_records_of_transfers(&self, table_arn: &str) -> Option<()> {
@@ -103,10 +125,23 @@ impl Client {
         for (pause_hours, is_remembered) in [(7, true), (9, false)] {
             sleep_us(pause_hours * HOUR_US).await;
             let message = "the token of an export does not last eight hours (EXPORT-API-003)";
+            let is_same = export()? == export_arn;
+            let side = |is_same| {
+                if is_same {
+                    "the first export"
+                } else {
+                    "a new export"
+                }
+            };
+            let expected = format!(
+                "{}, {pause_hours} hours after the last request with its token",
+                side(is_remembered)
+            );
             self.ensure(
-                (export()? == export_arn) == is_remembered,
+                is_same == is_remembered,
                 message,
                 &export_arn,
+                [&expected, side(is_same)],
             )?;
         }
         let records = [
@@ -123,11 +158,22 @@ impl Client {
                 "an import is not described for 90 days (IMPORT-048)",
             ),
         ];
-        for (pause_days, is_gone) in [(89, false), (1, true)] {
+        for (pause_days, day, is_gone) in [(89, "90th", false), (1, "91st", true)] {
             sleep_us(pause_days * DAY_US).await;
             for (operation, input, not_found, message) in &records {
                 let error = self.outcome(*operation, input)?.err();
-                self.ensure(error == is_gone.then_some(*not_found), message, TABLE)?;
+                let expected = is_gone.then_some(*not_found);
+                let wanted = format!(
+                    "{} of {} on the {day} day",
+                    outcome_name(expected),
+                    operation.name()
+                );
+                self.ensure(
+                    error == expected,
+                    message,
+                    TABLE,
+                    [&wanted, outcome_name(error)],
+                )?;
             }
         }
         Some(())

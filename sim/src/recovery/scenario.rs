@@ -6,11 +6,12 @@ use lookback_protocol::time::{DAY_US, SECOND_US};
 use lookback_traffic::recovery::{Burst, Format, Id, Program, Programs, Scope, Step};
 use serde::{Deserialize, Serialize};
 
+use super::faults::Faults;
 use super::tour::with_tour;
 use crate::plan::{Plan, Profile, Rates};
 use crate::rng::{SeededRng, Stream};
 
-/// A generated sequence of steps, the concurrent writers, and the network faults.
+/// A generated sequence of steps, the concurrent writers, and the faults.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
@@ -18,14 +19,8 @@ pub struct Scenario {
     pub seed: u64,
     /// The number of clients that write concurrently with the program.
     pub(super) writers: u8,
-    /// The share of calls whose request or response is lost.
-    pub(super) lost_per_mille: u32,
-    /// The share of calls that are delayed.
-    pub(super) late_per_mille: u32,
-    /// The share of calls that are delivered twice.
-    pub(super) duplicated_per_mille: u32,
-    /// The maximum error of the clock from which a client takes restore and export times.
-    pub(super) clock_skew_ms_max: u32,
+    /// What goes wrong.
+    pub faults: Faults,
     /// Whether the remaining USER backups are restored at the end.
     pub(super) final_restores: bool,
     /// Whether the remaining tables are restored to their oldest restorable time at the end.
@@ -127,7 +122,7 @@ fn with_burst(program: &Program, rng: &SeededRng) -> Vec<Step> {
 }
 
 impl Scenario {
-    /// The scenario of a seed. Each kind of fault is absent, rare or frequent.
+    /// The scenario of a seed.
     pub fn new(seed: u64) -> Self {
         let rng = SeededRng::new(seed, Stream::Swarm);
         let pick = |values: &[u32]| rng.pick(values).copied().unwrap_or(0);
@@ -142,10 +137,7 @@ impl Scenario {
         Self {
             seed,
             writers: 3,
-            lost_per_mille: pick(&[0, 0, 10, 40]),
-            late_per_mille: pick(&[0, 0, 10, 40]),
-            duplicated_per_mille: pick(&[0, 0, 10, 40]),
-            clock_skew_ms_max: pick(&[0, 500, 90_000]),
+            faults: Faults::of_seed(seed),
             final_restores: true,
             oldest_restores: true,
             steps: with_tour(with_burst(&program, &rng), seed),
@@ -160,14 +152,7 @@ impl Scenario {
     /// # Errors
     /// A message that names the invalid member.
     pub fn validate(&self) -> Result<(), String> {
-        if self
-            .lost_per_mille
-            .max(self.late_per_mille)
-            .max(self.duplicated_per_mille)
-            > 200
-        {
-            return Err("scenario: each of the `_per_mille` fields is at most 200".to_owned());
-        }
+        self.faults.validate(self.steps.len())?;
         if self.total_wait_us() > 365 * DAY_US {
             return Err("scenario.steps: the waits add up to more than 365 days".to_owned());
         }

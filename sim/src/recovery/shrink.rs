@@ -1,8 +1,8 @@
 //! Shrinks a failing scenario: first its faults and writers, then its program (the sequence of steps).
 
-use lookback_traffic::recovery::Program;
+use lookback_traffic::recovery::{Program, Step};
 
-use super::{Scenario, run};
+use super::{FaultKind, Faults, PlannedFault, Scenario, run};
 use crate::shrink::{Budget, Size};
 use crate::{Finding, RunOptions, System};
 
@@ -22,13 +22,9 @@ pub struct ShrunkScenario {
     pub finished: bool,
 }
 
-const SIMPLIFICATIONS: [fn(&mut Scenario); 11] = [
+const SIMPLIFICATIONS: [fn(&mut Scenario); 7] = [
     |it| it.expiry = false,
     |it| it.bad_items = false,
-    |it| it.lost_per_mille = 0,
-    |it| it.late_per_mille = 0,
-    |it| it.duplicated_per_mille = 0,
-    |it| it.clock_skew_ms_max = 0,
     |it| it.writers = 0,
     |it| it.writers = it.writers.min(1),
     |it| it.final_restores = false,
@@ -43,9 +39,16 @@ pub fn shrink(
     finding: &Finding,
     budget: Budget<'_>,
 ) -> ShrunkScenario {
-    let (before, _) = run_and_measure(system, scenario);
+    let Outcome {
+        size: before,
+        struck,
+        ..
+    } = Outcome::of(system, scenario);
     let best = ShrunkScenario {
-        scenario: scenario.clone(),
+        scenario: Scenario {
+            faults: struck.map_or_else(|| scenario.faults.clone(), Faults::Listed),
+            ..scenario.clone()
+        },
         before,
         after: before,
         runs: 1,
@@ -59,6 +62,7 @@ pub fn shrink(
     };
     loop {
         let scenario_before_pass = search.best.scenario.clone();
+        search.remove_faults();
         for simplify in SIMPLIFICATIONS {
             search.try_change(simplify);
         }
@@ -66,8 +70,9 @@ pub fn shrink(
         let mut index = 0;
         while index < search.best.scenario.steps.len() {
             let removed = search.try_change(|it| {
-                it.steps.remove(index);
-                it.steps = it.program().steps().to_vec();
+                let mut steps = it.steps.clone();
+                steps.remove(index);
+                it.replace_steps(Program::new(steps).steps());
             });
             index += usize::from(!removed);
         }
@@ -78,14 +83,48 @@ pub fn shrink(
     }
 }
 
-fn run_and_measure(system: &dyn System, scenario: &Scenario) -> (Size, Vec<Finding>) {
-    let result = run(system, scenario, RunOptions::for_shrinking());
-    let size = Size {
-        steps: scenario.steps.len(),
-        faults: result.as_ref().map_or(0, |report| report.fault_count()),
-        load_us: scenario.total_wait_us(),
-    };
-    (size, Finding::all(&result))
+/// What the shrinker needs of a run.
+struct Outcome {
+    size: Size,
+    findings: Vec<Finding>,
+    /// `None` after a panic.
+    struck: Option<Vec<PlannedFault>>,
+}
+
+impl Outcome {
+    fn of(system: &dyn System, scenario: &Scenario) -> Self {
+        let result = run(system, scenario, RunOptions::for_shrinking());
+        let findings = Finding::all(&result);
+        let struck = result.ok().map(|report| report.struck);
+        Self {
+            size: Size {
+                steps: scenario.steps.len(),
+                faults: struck.as_ref().map_or(0, Vec::len),
+                load_us: scenario.total_wait_us(),
+            },
+            findings,
+            struck,
+        }
+    }
+}
+
+impl Scenario {
+    /// Replaces the steps by simpler ones, or by some of them. Each listed fault stays with its step, or goes with it.
+    fn replace_steps(&mut self, steps: &[Step]) {
+        if let (Faults::Listed(faults), true) = (&mut self.faults, steps.len() < self.steps.len()) {
+            let mut remaining = steps.iter().enumerate().peekable();
+            let positions = self
+                .steps
+                .iter()
+                .map(|old| Some(remaining.next_if(|(_, new)| *new == old)?.0));
+            let positions = Vec::from_iter(positions.chain([Some(steps.len())]));
+            faults.retain_mut(|fault| {
+                let position = positions.get(fault.step).copied().flatten();
+                position.map(|position| fault.step = position).is_some()
+            });
+        }
+        self.steps = steps.to_vec();
+    }
 }
 
 struct Search<'a, 'b> {
@@ -107,12 +146,35 @@ impl Search<'_, '_> {
             return false;
         }
         best.runs += 1;
-        let (size, findings) = run_and_measure(self.system, &candidate);
-        let still_fails = findings.contains(self.finding);
+        let outcome = Outcome::of(self.system, &candidate);
+        let still_fails = outcome.findings.contains(self.finding);
         if still_fails {
-            (best.scenario, best.after) = (candidate, size);
+            // A fault whose call is no longer made is left out.
+            candidate.faults = outcome.struck.map_or(candidate.faults, Faults::Listed);
+            (best.scenario, best.after) = (candidate, outcome.size);
         }
         still_fails
+    }
+
+    /// Removes all faults, then those of each kind, and then ever shorter runs of the rest.
+    fn remove_faults(&mut self) {
+        self.try_change(|it| it.faults = Faults::default());
+        for kind in FaultKind::ALL {
+            self.try_change(|it| it.faults.retain(|other| other != kind));
+        }
+        let mut length = self.best.after.faults / 2;
+        while length > 0 {
+            let mut start = 0;
+            while start < self.best.after.faults {
+                let is_removed = self.try_change(|it| {
+                    if let Faults::Listed(faults) = &mut it.faults {
+                        faults.drain(start.min(faults.len())..faults.len().min(start + length));
+                    }
+                });
+                start += if is_removed { 0 } else { length };
+            }
+            length /= 2;
+        }
     }
 
     /// Adopts the first simpler program that still has the finding. Returns whether there was one.
@@ -121,6 +183,6 @@ impl Search<'_, '_> {
         programs
             .iter()
             .map(Program::steps)
-            .any(|steps| self.try_change(|it| it.steps = steps.to_vec()))
+            .any(|steps| self.try_change(|it| it.replace_steps(steps)))
     }
 }

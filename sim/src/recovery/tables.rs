@@ -1,5 +1,6 @@
 //! Steps that create, write, change, read and delete tables.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use lookback_checker::trace::TracedIndex;
@@ -15,7 +16,9 @@ use lookback_traffic::dataset::{Activity, Dataset};
 use lookback_traffic::recovery::{Change, Id, NewTable, Place};
 use serde_json::{Value, json};
 
-use super::client::{Client, Reply, merged, string_at};
+use super::backups::PROBE_TABLE_NUMBER;
+use super::client::{Client, Goal, Reply, merged, string_at};
+use super::coverage::CoveragePoint;
 use crate::Guarantee;
 use crate::runtime::{now_us, sleep_us};
 
@@ -32,9 +35,50 @@ pub(super) struct Table {
     /// When recovery, or its period, was last set.
     pub recovery_changed_us: i64,
     pub is_deleted: bool,
+    /// When a step last created, wrote to or changed it.
+    pub changed_us: i64,
+    /// An instant before each batch of writes since recovery was last set.
+    pub before_writes_us: Vec<i64>,
+    /// What acknowledged calls have switched on or off.
+    settings: BTreeMap<Setting, bool>,
     has_changed_index: bool,
     has_ttl: bool,
     has_expiring_items: bool,
+}
+
+/// What a step can switch on and off.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Setting {
+    Stream,
+    TimeToLive,
+    Index(&'static str),
+}
+
+impl std::fmt::Display for Setting {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Stream => f.write_str("a stream"),
+            Self::TimeToLive => f.write_str("time to live"),
+            Self::Index(name) => write!(f, "the index {name}"),
+        }
+    }
+}
+
+impl Setting {
+    /// Whether a description of the table, or of its time to live, has it.
+    fn is_in(self, description: &Value) -> bool {
+        match self {
+            Self::Stream => {
+                description.pointer("/StreamSpecification/StreamEnabled") == Some(&json!(true))
+            }
+            Self::TimeToLive => {
+                let status = string_at(description, "/TimeToLiveDescription/TimeToLiveStatus");
+                matches!(status, Some("ENABLED" | "ENABLING"))
+            }
+            Self::Index(name) => global_indexes(description)
+                .any(|index| string_at(index, "/IndexName") == Some(name)),
+        }
+    }
 }
 
 fn global_indexes(description: &Value) -> impl Iterator<Item = &Value> {
@@ -61,13 +105,24 @@ impl Client {
         self.state().tables.get_mut(&id).map(change)
     }
 
-    /// Reserves an unused table name, `table-{number}-{suffix}`. The suffix avoids the names of tables that unanswered
-    /// calls may have created.
+    /// Reserves an unused table name: `table-2` for the second number that is used, or `copy` for a table that is only read. A
+    /// suffix, as in `table-2-1`, avoids the names of tables that unanswered calls may have created.
     pub fn reserve_name(&self, number: Id) -> String {
         let state = &mut *self.state();
+        let count = state.name_numbers.len();
+        let stem = match number {
+            PROBE_TABLE_NUMBER => "copy".to_owned(),
+            _ => format!(
+                "table-{}",
+                state.name_numbers.entry(number).or_insert(count + 1)
+            ),
+        };
         let suffix = state.first_free_suffixes.entry(number).or_default();
         loop {
-            let name = format!("table-{number}-{suffix}");
+            let name = match *suffix {
+                0 => stem.clone(),
+                suffix => format!("{stem}-{suffix}"),
+            };
             *suffix += 1;
             if !state.retired_names.contains(&name) && state.used_names.insert(name.clone()) {
                 return name;
@@ -91,6 +146,11 @@ impl Client {
             Operation::DescribeTable,
             &json!({ "TableName": name }),
             &[ResourceNotFoundException],
+            Goal {
+                promise: "a table never becomes ACTIVE",
+                expected: "a table that is ACTIVE, with all its indexes,",
+                pending: "another status",
+            },
             if_active,
         )
         .await
@@ -107,6 +167,9 @@ impl Client {
             period_days: None,
             recovery_changed_us: 0,
             is_deleted: false,
+            changed_us: now_us(),
+            before_writes_us: Vec::new(),
+            settings: BTreeMap::new(),
             has_changed_index: false,
             has_ttl: false,
             has_expiring_items: false,
@@ -169,6 +232,7 @@ impl Client {
         self.write_around_instant(id, now_us() + 2 * SECOND_US);
         sleep_us(2 * SECOND_US).await;
         let input = json!({ "TableName": table.name });
+        let began_us = now_us();
         let already_done_errors = [ResourceInUseException, ResourceNotFoundException];
         self.call_recorded_once(
             Operation::DeleteTable,
@@ -181,9 +245,15 @@ impl Client {
             Operation::DescribeTable,
             &input,
             &[ResourceNotFoundException],
+            Goal {
+                promise: "a deleted table never vanishes",
+                expected: "ResourceNotFoundException",
+                pending: "the table",
+            },
             |reply| reply.result.err(),
         )
         .await?;
+        self.count_if_crashed(began_us, CoveragePoint::CrashDuringDeletion);
         self.set_table(id, table.clone());
         // Lets the writers' last calls return before the name is reused.
         sleep_us(SECOND_US).await;
@@ -204,22 +274,33 @@ impl Client {
         Some(())
     }
 
-    /// Sends the dataset's next batch of writes, without retries. The checker derives the items from the responses, so
+    /// Sends the dataset's next batch of writes. The checker derives the items from the responses, so
     /// lost and rejected writes are fine.
     pub async fn write_next_batch(&self, id: Id, activity: Activity) -> Option<()> {
         let table = self.table(id)?;
         let schema = table.data.schema();
         let writes = self.state().contents.next_writes(&table.data, activity);
+        let before_us = now_us() / 1_000 * 1_000 - 1_000;
         for write in writes {
             let request = self.request(
                 Operation::from_name(write.operation)?,
                 &write.body(&schema, &table.name),
             )?;
-            self.send(request, Some(&table.name)).await;
+            if self
+                .send_as_sdk(request, &table.name)
+                .await
+                .result
+                .is_none()
+            {
+                // Otherwise one outage would swallow the rest of the batch, and leave little to compare.
+                self.driver.context.injector.until_available().await;
+            }
         }
         // Advances the dataset past this batch; the empty set says that no write had an unexpected result.
         self.update_table(id, |table| {
             table.data = table.data.after(activity, [].into());
+            table.changed_us = now_us();
+            table.before_writes_us.push(before_us);
             table.has_expiring_items |= matches!(activity, Activity::PutExpiring(_));
         })
     }
@@ -229,10 +310,14 @@ impl Client {
         let table = self.table(id)?;
         for (operation, input) in Place::requests(&table.name, &table.data, table.has_recovery) {
             let request = self.request(Operation::from_name(operation)?, &input)?;
-            if let Err(error) = self.driver.store.call_elsewhere(place, request)? {
-                let violation_message =
-                    "a table name is not free in another region or account (TABLE-004)";
-                return self.fail(violation_message, format!("{operation} ({error})"));
+            self.driver.context.injector.until_available().await;
+            if let Err(error) = self.call_elsewhere(place, request)? {
+                let promise = "a table name is not free in another region or account (TABLE-004)";
+                let sides = [
+                    &format!("a success of {operation} there"),
+                    &error.to_string(),
+                ];
+                return self.fail(promise, &table.name, sides.map(String::as_str));
             }
             // Every change of a table has ended by then.
             sleep_us(MINUTE_US).await;
@@ -276,10 +361,16 @@ impl Client {
             let entries = raw(&self.scan_with(input).await?);
             if let Some(difference) = TracedIndex::difference_of((&table, &items), (index, entries))
             {
-                let violation_message = "an index does not match its table (CONSISTENCY-008)";
+                let promise = "an index does not match its table (CONSISTENCY-008)";
+                let index = string_at(index, "/IndexName").unwrap_or_default();
+                let expected = format!(
+                    "the entries that the {} items of {name} give its index {index}",
+                    items.len()
+                );
                 return self.fail(
-                    violation_message,
-                    format!("an index of {name} {difference}"),
+                    promise,
+                    name,
+                    [&expected, &format!("an index that {difference}")],
                 );
             }
         }
@@ -313,7 +404,8 @@ impl Client {
             json!({ "TableName": table.name, "PointInTimeRecoverySpecification": specification });
         self.call(Operation::UpdateContinuousBackups, &input, &[])
             .await?;
-        table.recovery_changed_us = now_us();
+        (table.recovery_changed_us, table.changed_us) = (now_us(), now_us());
+        table.before_writes_us.clear();
         self.describe_recovery(&table).await;
         self.set_table(id, table)
     }
@@ -322,29 +414,38 @@ impl Client {
     pub async fn toggle_setting(&self, id: Id, change: Change) -> Option<()> {
         let mut table = self.table(id)?;
         let description = json!(self.wait_until_active(&table.name).await?);
-        let (operation, request_fields) = match change {
+        let (operation, request_fields, setting) = match change {
             Change::ToggleStream => {
-                let enable =
-                    description.pointer("/StreamSpecification/StreamEnabled") != Some(&json!(true));
+                let enable = !Setting::Stream.is_in(&description);
                 let stream = json!({ "StreamEnabled": enable, "StreamViewType": enable.then_some("KEYS_ONLY") });
+                let fields = json!({ "StreamSpecification": stream });
                 (
                     Operation::UpdateTable,
-                    json!({ "StreamSpecification": stream }),
+                    fields,
+                    Some((Setting::Stream, enable)),
                 )
             }
             Change::ToggleTimeToLive => {
                 table.has_ttl = !table.has_ttl;
                 let ttl = json!({ "Enabled": table.has_ttl, "AttributeName": "expires_s" });
+                let fields = json!({ "TimeToLiveSpecification": ttl });
                 (
                     Operation::UpdateTimeToLive,
-                    json!({ "TimeToLiveSpecification": ttl }),
+                    fields,
+                    Some((Setting::TimeToLive, table.has_ttl)),
                 )
             }
-            Change::ToggleIndex(position) => (
-                Operation::UpdateTable,
-                toggle_index_fields(&table.data, position, &description)?,
-            ),
-            Change::Provision => (Operation::UpdateTable, Change::provisioning()),
+            Change::ToggleIndex(position) => {
+                let name = table.data.schema().indexes.get(position)?.name;
+                let create = !Setting::Index(name).is_in(&description);
+                let fields = index_update(&table.data, name, create)?;
+                (
+                    Operation::UpdateTable,
+                    fields,
+                    Some((Setting::Index(name), create)),
+                )
+            }
+            Change::Provision => (Operation::UpdateTable, Change::provisioning(), None),
             _ => return self.unsupported(&change),
         };
         // A retry after a lost response finds the change already made.
@@ -354,12 +455,13 @@ impl Client {
             ResourceNotFoundException,
             ErrorCode::LimitExceededException,
         ];
-        self.call(
-            operation,
-            &merged(json!({ "TableName": table.name }), request_fields),
-            &already_done_errors,
-        )
-        .await?;
+        let reply = self
+            .call(
+                operation,
+                &merged(json!({ "TableName": table.name }), request_fields),
+                &already_done_errors,
+            )
+            .await?;
         self.wait_until_active(&table.name).await?;
         if table.has_ttl && std::mem::take(&mut table.has_expiring_items) {
             // Wait half of the time that deleting expired items may take (TTL-006), so that later steps can overlap
@@ -369,15 +471,53 @@ impl Client {
         self.update_table(id, |it| {
             (it.has_ttl, it.has_expiring_items) = (table.has_ttl, table.has_expiring_items);
             it.has_changed_index |= matches!(change, Change::ToggleIndex(_));
+            it.changed_us = now_us();
+            match (setting, reply.result.is_ok()) {
+                (Some((setting, is_on)), true) => drop(it.settings.insert(setting, is_on)),
+                // An earlier attempt may have made the change.
+                (Some((setting, _)), false) => drop(it.settings.remove(&setting)),
+                (None, _) => {}
+            }
         })
+    }
+
+    /// Compares the stream, the time to live and the global indexes of a table with the acknowledged changes.
+    pub async fn check_settings(&self, table: &Table) -> Option<()> {
+        let description = json!(self.wait_until_active(&table.name).await?);
+        for (setting, is_on) in &table.settings {
+            let is_shown = match setting {
+                Setting::TimeToLive => {
+                    let input = json!({ "TableName": table.name });
+                    let reply = self
+                        .call(Operation::DescribeTimeToLive, &input, &[])
+                        .await?;
+                    setting.is_in(&reply.body()?)
+                }
+                _ => setting.is_in(&description),
+            };
+            let side = |is_on| {
+                format!(
+                    "{} {} {setting}",
+                    table.name,
+                    if is_on { "with" } else { "without" }
+                )
+            };
+            let promise = "an acknowledged change of a table is undone";
+            self.ensure(
+                is_shown == *is_on,
+                promise,
+                &table.name,
+                [&side(*is_on), &side(is_shown)],
+            )?;
+        }
+        Some(())
     }
 }
 
-/// The members of an UpdateTable request that creates the index, or deletes it if it exists.
-fn toggle_index_fields(data: &Dataset, position: usize, description: &Value) -> Option<Value> {
+/// The members of an UpdateTable request that creates or deletes an index.
+fn index_update(data: &Dataset, name: &str, create: bool) -> Option<Value> {
     let schema = data.schema();
-    let name = schema.indexes.get(position)?.name;
-    if global_indexes(description).any(|index| string_at(index, "/IndexName") == Some(name)) {
+    if !create {
         return Some(
             json!({ "GlobalSecondaryIndexUpdates": [{ "Delete": { "IndexName": name } }] }),
         );

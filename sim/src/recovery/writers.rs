@@ -20,11 +20,14 @@ const WINDOW_OFFSETS_MS: &[i64] = &[
 const INSTANT_OFFSETS_MS: &[i64] = &[-1_100, -5, 0, 5, 1_100];
 /// The chance that a writer uses one of these offsets.
 const OFFSET_USED_PER_MILLE: u32 = 600;
+/// The key of the item that the writers' transactions increment.
+const COUNTER_KEY: &str = "9000";
 /// What a writer calls, with weights.
 const OPERATIONS: &[(Operation, i64)] = &[
     (Operation::DeleteItem, 1),
     (Operation::GetItem, 1),
     (Operation::PutItem, 8),
+    (Operation::TransactWriteItems, 2),
 ];
 
 impl Client {
@@ -62,8 +65,10 @@ impl Client {
                 let item = merged(json!({ "writer": { "S": at_us.to_string() } }), key);
                 let input = json!({ "TableName": table.name, "Item": item });
                 let request = writer.request(Operation::PutItem, &input)?;
-                writer.send(request, Some(&table.name)).await.1?.ok()?;
-                writer.state().exact_writes.push((id, at_us));
+                writer.send(request, Some(&table.name)).await.result?.ok()?;
+                // A stall makes it take effect later.
+                let exact_write = (now_us() == at_us).then_some((id, at_us));
+                writer.state().exact_writes.extend(exact_write);
             }
             Some(())
         });
@@ -103,25 +108,26 @@ impl Client {
         let key = key_of(table, &self.rng.between(9_001, 9_006).to_string());
         let value = json!({ "S": format!("c{}-{}", self.number, now_us()) });
         let operation = self.rng.weighted(OPERATIONS)?;
+        let on_table = |members| merged(members, json!({ "TableName": table.name }));
         let input = match operation {
-            Operation::DeleteItem => json!({ "Key": key }),
-            Operation::GetItem => json!({ "Key": key, "ConsistentRead": true }),
-            _ => json!({ "Item": merged(json!({ "writer": value }), key) }),
+            Operation::DeleteItem => on_table(json!({ "Key": key })),
+            Operation::GetItem => on_table(json!({ "Key": key, "ConsistentRead": true })),
+            // A counter shows whether a retry has taken effect again, which its token forbids.
+            Operation::TransactWriteItems => json!({ "TransactItems": [{ "Update": on_table(json!({
+                "Key": key_of(table, COUNTER_KEY),
+                "UpdateExpression": "ADD writes :one",
+                "ExpressionAttributeValues": { ":one": { "N": "1" } },
+            })) }] }),
+            _ => on_table(json!({ "Item": merged(json!({ "writer": value }), key) })),
         };
-        let request = self.request(
-            operation,
-            &merged(input, json!({ "TableName": table.name })),
-        )?;
+        let request = self.request(operation, &input)?;
         let is_write = operation != Operation::GetItem;
-        match self.send(request, Some(&table.name)).await.1 {
+        match self.send_as_sdk(request, &table.name).await.result {
             Some(Err(error)) if error.code == ErrorCode::ResourceNotFoundException => {
                 self.count_if(is_write, CoveragePoint::WriteRacesDeletion);
                 None
             }
-            Some(Err(error)) => self.fail(
-                "a valid request is rejected",
-                format!("{} ({error})", operation.name()),
-            ),
+            Some(Err(error)) => self.reject(operation, &error),
             result => Some(is_write && result.is_some()),
         }
     }

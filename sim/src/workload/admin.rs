@@ -54,14 +54,8 @@ pub struct AdminStats {
 }
 
 impl AdminStats {
-    pub(crate) fn add_violation(
-        &mut self,
-        guarantee: Option<Guarantee>,
-        promise: &'static str,
-        subject: String,
-    ) {
+    pub(crate) fn add_violation(&mut self, guarantee: Option<Guarantee>, violation: BrokenPromise) {
         self.failed_guarantees.extend(guarantee);
-        let violation = BrokenPromise { promise, subject };
         *self.broken.entry(violation).or_default() += 1;
     }
 }
@@ -174,10 +168,17 @@ impl Workload {
         &self,
         guarantee: Option<Guarantee>,
         table: &str,
-        violation_message: &'static str,
+        promise: &'static str,
+        [expected, got]: [&str; 2],
     ) {
+        let violation = BrokenPromise {
+            promise,
+            subject: table.to_owned(),
+            expected: expected.to_owned(),
+            got: got.to_owned(),
+        };
         let mut admin_stats = self.admin_stats.borrow_mut();
-        admin_stats.add_violation(guarantee, violation_message, table.to_owned());
+        admin_stats.add_violation(guarantee, violation);
     }
 
     /// Locks the table: exclusively for a deletion, shared otherwise.

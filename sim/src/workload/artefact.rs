@@ -162,8 +162,15 @@ impl Admin for Caller {
     }
 
     fn contradicted(&self, table: &str, message: &'static str) {
-        self.workload
-            .report_violation(Some(Guarantee::Export), table, message);
+        self.workload.report_violation(
+            Some(Guarantee::Export),
+            table,
+            message,
+            [
+                "records that agree with each other and with the export's period",
+                &format!("an export of {table} that breaks this rule"),
+            ],
+        );
     }
 }
 
@@ -252,6 +259,13 @@ impl Caller {
                 Some(Guarantee::PointInTime),
                 name,
                 "can be restored to before its recovery was switched off (PITR-CFG-008)",
+                [
+                    "a recovery window that begins after recovery was last disabled",
+                    &format!(
+                        "one that begins {} before that",
+                        lookback_checker::format_duration(disabled_us - earliest_us)
+                    ),
+                ],
             );
         }
         Ok(window)
@@ -308,8 +322,15 @@ impl Caller {
         {
             let violation_message =
                 "its backup cannot be restored after its deletion (SURVIVAL-001)";
-            self.workload
-                .report_violation(Some(Guarantee::Survival), name, violation_message);
+            self.workload.report_violation(
+                Some(Guarantee::Survival),
+                name,
+                violation_message,
+                [
+                    "a restore of the backup, which no call has deleted",
+                    "an error that says that the backup is gone",
+                ],
+            );
         }
         result
     }
@@ -375,6 +396,10 @@ impl Caller {
                     Some(Guarantee::SystemBackup),
                     name,
                     "was deleted with recovery on, but has no SYSTEM backup (SYSTEM-BACKUP-001)",
+                    [
+                        &format!("a SYSTEM backup of {name}"),
+                        "no new one in ListBackups, long after the last fault",
+                    ],
                 );
                 return Ok(None);
             }

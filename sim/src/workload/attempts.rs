@@ -188,6 +188,10 @@ impl Workload {
                     operation_kind.guarantee(),
                     subject,
                     operation_kind.violation_message(),
+                    [
+                        "a success, since the run has no faults",
+                        &format!("{count} failures and no success"),
+                    ],
                 );
             }
         }

@@ -74,8 +74,22 @@ impl Caller {
             {
                 let violation_message =
                     "a data file is not as its export lists it (EXPORT-FORMAT-017)";
-                self.workload
-                    .report_violation(Some(Guarantee::Export), table, violation_message);
+                self.workload.report_violation(
+                    Some(Guarantee::Export),
+                    table,
+                    violation_message,
+                    [
+                        &format!(
+                            "{} records with the checksum {}",
+                            file.item_count, file.checksum
+                        ),
+                        &format!(
+                            "{} records with the checksum {}",
+                            records.len() - count_before,
+                            checksum(&bytes)
+                        ),
+                    ],
+                );
             }
         }
         Some(records)

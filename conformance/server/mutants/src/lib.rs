@@ -9,7 +9,7 @@
 //! | [`data`] | a case with generated data |
 //! | [`situations`] | the case of one situation, and no other |
 //! | [`promises`] | a row of `check --profile promises` |
-//! | [`simulation`] | `simulate --bugs` |
+//! | [`simulation`], [`faults`] | `simulate --bugs` |
 //!
 //! `conformance/tests/mutants/sources.md` says which other sources of programs catch them too.
 #![allow(
@@ -29,6 +29,7 @@ mod typed;
 
 pub mod catalogue;
 pub mod data;
+pub mod faults;
 pub mod promises;
 pub mod simulation;
 pub mod situations;
@@ -36,7 +37,7 @@ pub mod situations;
 use std::sync::LazyLock;
 
 pub use mutant::Mutant;
-pub use mutated::Mutated;
+pub use mutated::{Mutated, Sender};
 
 /// Every mutant.
 pub fn all() -> &'static [Mutant] {

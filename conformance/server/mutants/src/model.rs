@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::json::Json;
 use crate::mutant::ThreadSafe;
-use crate::mutated::{Common, Stage, TypedState};
+use crate::mutated::{Common, Sender, Stage, TypedState};
 use crate::objects::ExportEdit;
 
 /// The prefix of the X-Amz-Target header.
@@ -21,6 +21,8 @@ pub const RESTORE_TO_TIME: &str = "RestoreTableToPointInTime";
 pub const EXPORT: &str = "ExportTableToPointInTime";
 /// The single-item write operations.
 pub const ITEM_WRITES: &str = "PutItem UpdateItem DeleteItem";
+/// No operation of DynamoDB: it tells a mutant that its process crashes.
+pub const CRASH: &str = "Crash";
 /// Matches every error in `on_error` and `is_error`.
 pub const ANY_ERROR: &str = "";
 /// The suffix of a SYSTEM backup's ARN.
@@ -282,6 +284,11 @@ impl Model<'_> {
     /// The account and region of the current call.
     pub fn caller(&self) -> &Caller {
         &self.caller
+    }
+
+    /// Who has sent the current call. Only the simulation says.
+    pub fn sender(&self) -> Sender {
+        self.common.sender
     }
 
     /// Forwards a call as if it had been sent to another region.

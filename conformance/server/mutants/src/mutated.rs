@@ -7,7 +7,7 @@ use std::sync::Arc;
 use lookback_reference::{Answer, Caller, Service};
 use serde_json::Value;
 
-use crate::model::{Behaviour, Call, Model, Reply, operation_of, split_list};
+use crate::model::{Behaviour, CRASH, Call, Model, Reply, operation_of, split_list};
 use crate::mutant::{Layer, Mutant};
 use crate::objects::ExportEdit;
 
@@ -39,6 +39,16 @@ pub(crate) struct Common {
     /// The request of each successful restore, by target table name.
     pub restores: BTreeMap<String, Value>,
     pub export_edits: Vec<ExportEdit>,
+    pub sender: Sender,
+}
+
+/// What a service knows of the client that calls it.
+#[derive(Clone, Copy, Default)]
+pub struct Sender {
+    /// The number of its connection.
+    pub client: u32,
+    /// What its clock shows, as in X-Amz-Date.
+    pub date_us: i64,
 }
 
 impl Mutated {
@@ -85,6 +95,23 @@ impl Mutated {
             body => body.to_string().into_bytes(),
         };
         Answer::new(status, body)
+    }
+
+    /// Says who sends the next calls.
+    pub fn set_sender(&mut self, client: u32, date_us: i64) {
+        self.common.sender = Sender { client, date_us };
+    }
+
+    /// Tells a mutant that asks for [`CRASH`] that the service crashes now.
+    pub fn crash(&mut self, service: &mut Service, now_us: i64, caller: &Caller) {
+        if self.operations.is_some() && self.sees(CRASH) {
+            self.reply(
+                service,
+                now_us,
+                caller,
+                &Call::of(CRASH, &Value::Object(Default::default())),
+            );
+        }
     }
 
     /// The edits that the caller has to apply to its buckets before it passes the last response on.

@@ -220,6 +220,12 @@ impl Story {
     }
 }
 
+/// A text of about `chars_max` characters at most, for a line outside a story. Its lists and items lose whole entries.
+pub fn brief(text: &str, chars_max: usize) -> String {
+    let summary = summarised(text, chars_max, &Keywords::default());
+    plain::cut(&summary, FOREIGN_CHARS_MAX)
+}
+
 /// Whether a reader could not tell the two texts apart in their plain forms.
 fn look_alike_when_plain(expected: &str, wrong: &str) -> bool {
     // An expectation may put words before its value, as in `an element {…}`, so only its end is compared.

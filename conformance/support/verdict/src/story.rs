@@ -141,7 +141,12 @@ fn contradiction(violation: &Violation, copies: &Copies<'_>, scene: &mut Scene<'
     let witness = &violation.witness;
     let headline = copies.with_nouns(witness.headline());
     let mut story = failure(&uncapitalised(plain::text(&headline).trim_end_matches('.')));
-    story.fact("got", &plain::text(&copies.with_names(witness.details())));
+    story.fact("expected", &plain::text(expected(violation)));
+    let details = Some(witness.details()).filter(|it| !it.is_empty());
+    story.fact(
+        "got",
+        &plain::text(&copies.with_names(details.unwrap_or(witness.headline()))),
+    );
     for fact in &witness.facts {
         match fact.source {
             Source::Call(id) => add_fact(scene, id, fact),
@@ -162,6 +167,20 @@ fn contradiction(violation: &Violation, copies: &Copies<'_>, scene: &mut Scene<'
         }
     }
     story
+}
+
+/// What had to come instead of a contradiction.
+fn expected(violation: &Violation) -> &str {
+    match violation.rule {
+        Rule::ControlPlane => &violation.witness.expected,
+        Rule::ItemOrder => "one order of the item's writes that explains all that was read of it",
+        Rule::AnchorInCall => "a time between the request and its response",
+        Rule::AnchorAsAsked => "the requested time",
+        Rule::CommonCut | Rule::ReadInstant => "items that were all there at one instant",
+        Rule::TransactionInstant => "all writes of the transaction, or none",
+        Rule::LogPosition => "exactly the writes up to the position in the log",
+        Rule::IndexEntries => "the entries that follow from the table's items",
+    }
 }
 
 fn add_fact(scene: &mut Scene<'_>, id: u64, fact: &Fact) {

@@ -14,6 +14,7 @@ use super::{
 };
 use crate::arn::{Arn, backup_id};
 use crate::verdict::Violation;
+use crate::witness::format_duration;
 
 /// A backup, and the calls that concern it.
 pub(super) struct Backup<'a> {
@@ -79,7 +80,12 @@ fn surplus_system_backup(spec: &Specification<'_>, backups: &[Backup<'_>]) -> Op
         let shown = rivals.iter().map(|it| it.first_description);
         let shown = shown.map(|it| it.fact("showed a backup"));
         let facts = causes.chain(shown).collect();
-        Some(violation("SYSTEM-BACKUP-001", summary, facts))
+        Some(violation(
+            "SYSTEM-BACKUP-001",
+            summary,
+            "one SYSTEM backup for each deleted table",
+            facts,
+        ))
     })
 }
 
@@ -139,6 +145,7 @@ fn backups<'a>(
             violations.push(violation(
                 "LIST-BACKUPS-018",
                 summary,
+                "each backup on one page",
                 vec![listing.last.fact("ended the listing")],
             ));
         }
@@ -219,6 +226,7 @@ impl Backup<'_> {
             return Some(violation(
                 "BACKUP-DELETE-005",
                 summary,
+                "an error, since a SYSTEM backup stays until it expires",
                 vec![deletion.fact("succeeded")],
             ));
         }
@@ -237,6 +245,10 @@ impl Backup<'_> {
         Some(violation(
             "BACKUP-DELETE-002",
             summary,
+            &format!(
+                "no such backup, {} after its deletion",
+                format_duration(later.sent_us.saturating_sub(deletion.returned_us))
+            ),
             vec![deletion.fact("succeeded"), later.fact("found the backup")],
         ))
     }
@@ -254,6 +266,7 @@ impl Backup<'_> {
         Some(violation(
             "LIST-BACKUPS-021",
             summary,
+            "only the backups that match the table, the type and the times of the request",
             vec![listing.fact("showed the backup")],
         ))
     }
@@ -289,6 +302,7 @@ impl Backup<'_> {
             violation(
                 clause,
                 summary,
+                "only the backups of a CreateBackup, or of a deletion with recovery enabled",
                 vec![self.first_description.fact("showed the backup")],
             )
         })
@@ -298,6 +312,7 @@ impl Backup<'_> {
         &self,
         clause: &str,
         headline: &str,
+        expected: &str,
         call: &ControlCall,
     ) -> Violation {
         // A listing may lose an entry between two pages although the backup exists.
@@ -306,12 +321,23 @@ impl Backup<'_> {
             _ => headline,
         };
         let summary = format!("{headline}. {} does not find {}.", call.operation, self.arn);
-        // The events of the witness.
-        let facts = vec![
-            self.first_description.fact("showed the backup"),
-            call.fact("did not find it"),
-        ];
-        violation(clause, summary, facts)
+        // The last sight of the backup says when it can have vanished.
+        let earlier = self
+            .found_by
+            .iter()
+            .filter(|it| it.returned_us < call.sent_us && it.id != self.first_description.id);
+        let last_sight = earlier
+            .max_by_key(|it| it.sent_us)
+            .map(|it| it.fact("still found it"));
+        let facts = [self.first_description.fact("showed the backup")]
+            .into_iter()
+            .chain(last_sight);
+        violation(
+            clause,
+            summary,
+            expected,
+            facts.chain([call.fact("did not find it")]).collect(),
+        )
     }
 
     fn check_not_lost(&self) -> Option<Violation> {
@@ -330,6 +356,7 @@ impl Backup<'_> {
                 None => self.missing_backup_violation(
                     "SURVIVAL-001",
                     "A backup that no call deleted is gone",
+                    "the backup, which stays until a DeleteBackup",
                     first_miss,
                 ),
             },

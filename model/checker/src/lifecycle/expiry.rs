@@ -46,7 +46,7 @@ pub(super) fn judge(spec: &Specification<'_>, backup: &Backup<'_>) -> Vec<Violat
         }
         let summary = wrong_expiry_summary(backup, lifetime_us, period);
         let facts = vec![call.fact("reported the expiry time")];
-        violations.push(violation(clause, summary, facts));
+        violations.push(violation(clause, summary, &lawful_expiry(period), facts));
     }
     // Each report binds the service. Without one, the backup may have any lawful lifetime.
     let kept_us = lifetimes_us.iter().copied().max();
@@ -62,7 +62,11 @@ pub(super) fn judge(spec: &Specification<'_>, backup: &Backup<'_>) -> Vec<Violat
     if let Some(call) = backup.missed_before(kept_until_us.saturating_sub(tolerance_us)) {
         let lifetime = format_duration(kept_us);
         let headline = format!("A SYSTEM backup is gone before its {lifetime} are over");
-        violations.push(backup.missing_backup_violation(clause, &headline, call));
+        let expected = format!(
+            "the backup, which lasts {lifetime}, and so for another {} at this call",
+            format_duration(kept_until_us.saturating_sub(call.returned_us))
+        );
+        violations.push(backup.missing_backup_violation(clause, &headline, &expected, call));
     }
     violations
 }
@@ -77,6 +81,18 @@ fn is_lawful(lifetime_us: i64, period: Period) -> bool {
 /// Whether the calls show that the period may have been shorter. That of an unknown table reaches beyond 35 days.
 fn is_known_short(period: Period) -> bool {
     period.days_min < RETENTION_DAYS && period.days_max <= RETENTION_DAYS
+}
+
+fn lawful_expiry(period: Period) -> String {
+    let expiry = format!("a BackupExpiryDateTime {RETENTION_DAYS} days after the creation");
+    match (is_known_short(period), period.days_min == period.days_max) {
+        (false, _) => expiry,
+        (true, true) => format!(
+            "{expiry}, or after the recovery period of {} days",
+            period.days_min
+        ),
+        (true, false) => format!("{expiry}, or after the recovery period"),
+    }
 }
 
 fn wrong_expiry_summary(backup: &Backup<'_>, lifetime_us: i64, period: Period) -> String {
@@ -105,6 +121,13 @@ fn overdue(backup: &Backup<'_>, gone_us: i64, lifetime_us: i64) -> Option<Violat
         call.operation,
         backup.arn
     );
-    let facts = vec![call.fact("found the expired backup")];
-    Some(violation("SYSTEM-BACKUP-006", summary, facts))
+    let first = Some(backup.first_description).filter(|it| it.id != call.id);
+    let first = first.map(|it| it.fact("showed the backup"));
+    let facts = first
+        .into_iter()
+        .chain([call.fact("found the expired backup")])
+        .collect();
+    let overdue = format_duration(call.sent_us.saturating_sub(gone_us));
+    let expected = format!("no such backup: it had to be gone {overdue} before this call");
+    Some(violation("SYSTEM-BACKUP-006", summary, &expected, facts))
 }

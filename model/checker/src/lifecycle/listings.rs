@@ -74,9 +74,13 @@ pub(super) fn judge_tables(spec: &Specification<'_>) -> Option<Violation> {
             return None;
         }
         let is_listed = listing.entries.iter().any(|it| *it == name);
-        let (headline, fault) = match (table.exists, is_listed) {
-            (Truth::Yes, false) => ("A table is missing from a complete listing", "omits"),
-            (Truth::No, true) => ("A deleted table is still listed", "shows"),
+        let (headline, fault, expected) = match (table.exists, is_listed) {
+            (Truth::Yes, false) => (
+                "A table is missing from a complete listing",
+                "omits",
+                "with",
+            ),
+            (Truth::No, true) => ("A deleted table is still listed", "shows", "without"),
             _ => return None,
         };
         let facts = vec![
@@ -84,7 +88,12 @@ pub(super) fn judge_tables(spec: &Specification<'_>) -> Option<Violation> {
             listing.last.fact("ended the listing"),
         ];
         let summary = format!("{headline}. ListTables {fault} {name}.");
-        Some(violation("TABLE-017", summary, facts))
+        Some(violation(
+            "TABLE-017",
+            summary,
+            &format!("a listing {expected} {name}"),
+            facts,
+        ))
     })
 }
 
@@ -128,7 +137,12 @@ pub(super) fn judge_exports(spec: &Specification<'_>) -> Option<Violation> {
             export.fact("started the export"),
             call.fact(&format!("{fault} it")),
         ];
-        violation("EXPORT-API-015", summary, facts)
+        let age = crate::witness::format_duration(call.sent_us.saturating_sub(export.returned_us));
+        let expected = format!(
+            "{} export, which is {age} old",
+            if is_found { "no such" } else { "the" }
+        );
+        violation("EXPORT-API-015", summary, &expected, facts)
     };
     let described = spec.calls.by_operation("DescribeExport").find_map(|call| {
         let (arn, &export) = exports.get_key_value(string_member(&call.input, "ExportArn")?)?;

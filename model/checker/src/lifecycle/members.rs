@@ -108,5 +108,10 @@ fn report(breach: &Breach, basis: Option<&ControlCall>, call: &ControlCall) -> V
         .map(|it| it.fact(&format!("set {member}")))
         .into_iter();
     let facts = facts.chain([call.fact(&format!("reported {got}"))]);
-    violation(breach.clause, summary, facts.collect())
+    violation(
+        breach.clause,
+        summary,
+        &format!("{expected} for {member}"),
+        facts.collect(),
+    )
 }

@@ -51,19 +51,22 @@ pub(super) fn judge(spec: &Specification<'_>) -> Vec<Violation> {
             .or_else(|| wrong_window(spec, call, source));
         let target_fault = wrong_outcome(call, &target_reasons(call, target));
         for (fault, cause) in [(source_fault, cause), (target_fault, target_cause)] {
-            if let Some((clause, summary)) = fault {
+            if let Some((clause, summary, expected)) = fault {
                 let cause = cause.map(|it| it.fact("last changed the table"));
                 let outcome = call.error.as_deref().unwrap_or("succeeded");
                 let facts = cause.into_iter().chain([call.fact(outcome)]);
-                violations.push(violation(clause, summary, facts.collect()));
+                violations.push(violation(clause, summary, &expected, facts.collect()));
             }
         }
     }
     violations
 }
 
-/// The broken clause and a summary, if a call succeeded against a reason or was rejected without one.
-fn wrong_outcome(call: &ControlCall, reasons: &[Reason]) -> Option<(&'static str, String)> {
+/// The broken clause, a summary, and what was expected.
+type Fault = (&'static str, String, String);
+
+/// The fault, if a call succeeded against a reason or was rejected without one.
+fn wrong_outcome(call: &ControlCall, reasons: &[Reason]) -> Option<Fault> {
     let operation = &call.operation;
     if call.output().is_some() {
         let Reason {
@@ -75,7 +78,7 @@ fn wrong_outcome(call: &ControlCall, reasons: &[Reason]) -> Option<(&'static str
         let summary = format!(
             "{operation} succeeds, but has to fail. It must return {error}, because {text}."
         );
-        return Some((clause, summary));
+        return Some((clause, summary, (*error).to_owned()));
     }
     let error = call.error.as_deref()?;
     let reasons: Vec<&Reason> = reasons.iter().filter(|it| it.error == error).collect();
@@ -86,7 +89,7 @@ fn wrong_outcome(call: &ControlCall, reasons: &[Reason]) -> Option<(&'static str
         "A valid call is rejected. {operation} returns {error}, but the history rules out that {}.",
         texts.join(", or that ")
     );
-    Some((clause, summary))
+    Some((clause, summary, format!("no {error}")))
 }
 
 fn target_reasons(call: &ControlCall, target: Table) -> Vec<Reason> {
@@ -200,12 +203,8 @@ fn source_reasons(spec: &Specification<'_>, call: &ControlCall, table: Table) ->
     }
 }
 
-/// The broken clause and a summary, if a response shows a recovery window that the table cannot have.
-fn wrong_window(
-    spec: &Specification<'_>,
-    call: &ControlCall,
-    mut table: Table,
-) -> Option<(&'static str, String)> {
+/// The fault, if a response shows a recovery window that the table cannot have.
+fn wrong_window(spec: &Specification<'_>, call: &ControlCall, mut table: Table) -> Option<Fault> {
     let output = call.output()?;
     let null = &Value::Null;
     let description = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription";
@@ -233,10 +232,20 @@ fn wrong_window(
     let [earliest, latest] = [earliest, latest].map(|it| spec.on_recorder(it?));
     let now = spec.present(call);
     let due = table.window.earliest(now);
-    let (clause, fault) = if is_enabled.is_some_and(|it| Truth::of(!it, it) == table.has_recovery) {
+    let (clause, fault, expected) = if is_enabled
+        .is_some_and(|it| Truth::of(!it, it) == table.has_recovery)
+    {
         (
             "PITR-CFG-005",
             "a status other than the one that was set".to_owned(),
+            format!(
+                "the status {}",
+                if table.has_recovery == Truth::Yes {
+                    "ENABLED"
+                } else {
+                    "DISABLED"
+                }
+            ),
         )
     } else if is_enabled == Some(false) {
         return None;
@@ -244,11 +253,17 @@ fn wrong_window(
         (
             "PITR-CFG-010",
             format!("a period of {days} days, which was not set"),
+            match days_min == days_max {
+                true => format!("a period of {days_min} days"),
+                false => format!("a period of {days_min} to {days_max} days"),
+            },
         )
     } else {
         let future_us = now.to_us.saturating_add(EDGE_TOLERANCE_US);
         let stale_us = now.from_us.saturating_sub(LAG_US_MAX);
         let start_us = earliest.map_or(i64::MIN, |it| it.from_us.saturating_sub(SECOND_US));
+        let before_call =
+            |at_us: i64| crate::witness::format_duration(call.sent_us.saturating_sub(at_us));
         let bounds = [
             (
                 "PITR-CFG-015",
@@ -280,6 +295,19 @@ fn wrong_window(
                     (
                         clause,
                         format!("{name} restorable time that is at least {excess} too {direction}"),
+                        if direction == "early" {
+                            format!(
+                                "{name} restorable time at most {} back",
+                                before_call(allowed.from_us)
+                            )
+                        } else if allowed.to_us < now.from_us {
+                            format!(
+                                "{name} restorable time at least {} back",
+                                before_call(allowed.to_us)
+                            )
+                        } else {
+                            format!("{name} restorable time that is not in the future")
+                        },
                     )
                 })
             })?
@@ -291,5 +319,6 @@ fn wrong_window(
             "{} reports a wrong recovery window. It shows for {name} {fault}.",
             call.operation
         ),
+        expected,
     ))
 }

@@ -32,7 +32,8 @@ pub(super) fn judge(spec: &Specification<'_>) -> impl Iterator<Item = Violation>
 }
 
 /// Finds a call that was throttled below its rate limit. It counts every request that can have arrived in the second before
-/// the throttled one, rejected ones included. That bound holds for token buckets, sliding windows and fixed windows alike.
+/// the throttled one, rejected ones included. That bound holds for token buckets, sliding windows and fixed windows alike. A
+/// second of the service is longer if its clock may have lost time.
 fn throttled_below_limit(
     spec: &Specification<'_>,
     (operation, limit, clause): (&str, usize, &str),
@@ -54,7 +55,7 @@ fn throttled_below_limit(
     earliest_arrivals_us.sort_unstable();
     latest_arrivals_us.sort_unstable();
     calls.by_operation(operation).filter(is_throttled).find_map(|call| {
-        let window_start_us = spec.present(call).from_us.saturating_sub(SECOND_US);
+        let window_start_us = spec.present(call).from_us.saturating_sub(SECOND_US).saturating_sub(spec.clock.uncertainty_us_at(call.sent_us));
         let sent_count = earliest_arrivals_us.partition_point(|at_us| *at_us <= call.returned_us);
         let count = sent_count.saturating_sub(latest_arrivals_us.partition_point(|at_us| *at_us < window_start_us));
         (count <= limit).then(|| {
@@ -62,7 +63,7 @@ fn throttled_below_limit(
                 "A call is throttled below its rate limit. {operation} allows {limit} calls per second, and at most \
                  {count} arrived in that second."
             );
-            violation(clause, summary, vec![call.fact("was throttled")])
+            violation(clause, summary, &format!("no ThrottlingException for up to {limit} calls in a second"), vec![call.fact("was throttled")])
         })
     })
 }
@@ -139,5 +140,10 @@ pub(super) fn throttled_call_took_effect(
     );
     // The events of the witness.
     let facts = vec![throttled.fact("was throttled"), observer.fact(effect)];
-    violation("ERRORS-015", summary, facts)
+    violation(
+        "ERRORS-015",
+        summary,
+        "no effect of the throttled call",
+        facts,
+    )
 }

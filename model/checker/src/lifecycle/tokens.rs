@@ -47,7 +47,7 @@ pub(super) fn judge(spec: &Specification<'_>) -> Vec<Violation> {
                 first.fact(&format!("started the {subject}")),
                 second.fact("started another"),
             ];
-            violation(clause, summary, facts)
+            violation(clause, summary, &format!("the first {subject} again, for eight hours"), facts)
         }));
     }
     violations

@@ -81,6 +81,14 @@ impl Clock {
             || self.last_us >= UNIX_TIME_US_MIN
     }
 
+    /// By how much the offset may vary around this time on the recorder's clock.
+    pub(crate) fn uncertainty_us_at(&self, at_us: i64) -> i64 {
+        let earlier = self.estimates.iter().take_while(|it| it.at_us <= at_us);
+        earlier
+            .last()
+            .map_or(0, |it| it.offset_us_max.saturating_sub(it.offset_us_min))
+    }
+
     /// Converts a time on the target's clock to an interval on the recorder's, in microseconds. Clocks drift, so only the
     /// nearest estimates before and after that time are used. Without estimates the clocks are assumed equal.
     pub fn on_recorder_us(&self, target_us: i64) -> (i64, i64) {

@@ -23,6 +23,9 @@ pub fn seed_options(config: &CampaignConfig, seed: u64) -> Vec<String> {
         None if config.profile == lookback_sim::recovery::PROFILE => vec!["--system", "reference"],
         None => vec!["--profile", &config.profile],
     };
+    if !config.profile.starts_with(lookback_sim::recovery::PROFILE) {
+        options.splice(..0, ["--system", "specimen"]);
+    }
     options.extend(["--seed", &seed]);
     options.into_iter().map(str::to_owned).collect()
 }

@@ -42,11 +42,8 @@ pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8,
             Replay::Plan(_, plan) => plan.clone(),
         };
         let theirs = log_from_child_process(&program, replay, *seed)?;
-        let ours = match plan.run(RunOptions::traced()) {
-            Ok(report) => report.logged.text,
-            // A panic must be deterministic, too.
-            Err(panic) => format!("{panic}\n"),
-        };
+        // A panic must be deterministic, too.
+        let ours = super::single_run::trace_of(&plan, &plan.run(RunOptions::traced()));
         let difference = first_difference(&ours, &theirs);
         Ok::<_, CommandError>((ours.lines().count(), ours.len(), difference))
     };

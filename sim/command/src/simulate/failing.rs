@@ -68,7 +68,7 @@ impl FailingPlan {
         };
         let result = shrunk.plan.run(RunOptions::default());
         let name = format!("{}-{}", self.file_prefix, self.finding.slug());
-        let mut files = saved::save(&args.save, &name, &shrunk.plan, &result)?;
+        let mut files = saved::save(args.save_folder(), &name, &shrunk.plan, &result)?;
         if let Some(folder) = &args.regressions {
             files.plan = folder.join(format!("{name}{PLAN_SUFFIX}"));
             write(&files.plan, &shrunk.plan.to_json())?;

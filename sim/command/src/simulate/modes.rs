@@ -23,8 +23,8 @@ pub const MODES: &[Mode] = &[
     Mode {
         commands: SIMULATE,
         applies: |it| it.has("trace"),
-        when: "with --trace, which shrinks and saves nothing",
-        unread: Only("save shrink-runs"),
+        when: "with --trace, which shrinks nothing",
+        unread: Only("shrink-runs"),
         refused: "",
     },
     Mode {
@@ -56,9 +56,10 @@ mod tests {
             ("--bugs --html h", Some("--html has no effect with")),
             ("--meta --json j", Some("--json has no effect with")),
             ("--meta --save d", Some("--save has no effect with --meta")),
+            ("--seed 1 --trace --save d", None),
             (
-                "--seed 1 --trace --save d",
-                Some("--save has no effect with"),
+                "--seed 1 --trace --shrink-runs 9",
+                Some("--shrink-runs has no effect with"),
             ),
             ("--plan p --jobs 2", Some("--jobs has no effect on")),
         ] {

@@ -14,7 +14,7 @@ use maud::{Html, html};
 
 use super::promises::Table;
 
-/// Renders a self-contained page. The report must include the text of the event log (`RunOptions::keep_log`).
+/// Renders a self-contained page. The report must have the events of the log (`Level::Events`).
 pub fn render(
     report: &Report,
     table: &Table,

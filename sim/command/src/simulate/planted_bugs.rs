@@ -174,7 +174,7 @@ fn shrink_and_save(
         bug_result.after = Some(shrunk.after);
         let result = shrunk.plan.run(RunOptions::default());
         let name = format!("{}-{}", failing.file_prefix, failing.finding.slug());
-        saved::save(&args.save, &name, &shrunk.plan, &result)?;
+        saved::save(args.save_folder(), &name, &shrunk.plan, &result)?;
     }
     bug_result.shrink_s = started.elapsed().as_secs_f64();
     Ok(())
@@ -238,7 +238,7 @@ fn render_results(
         "{descriptions}\n{table}\n{caught} of {} planted bugs were caught, in {:.0} s; the small plans are in {}\n",
         results.len(),
         elapsed.as_secs_f64(),
-        args.save.display()
+        args.save_folder().display()
     );
     if let Some(interrupted) = interrupted {
         text.push_str(&format!("{interrupted} planted bugs\n"));

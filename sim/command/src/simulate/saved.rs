@@ -1,4 +1,4 @@
-//! Saves a minimised failing run: its plan, and its recorded history and the checker's verdict in the format of
+//! Saves a run: its plan, and its recorded history and the checker's verdict in the format of
 //! `corpus/traces/`.
 
 use std::collections::BTreeSet;

@@ -13,17 +13,16 @@ use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
 use super::promises::Table;
 use super::systems::AnyPlan;
-use super::{EXIT_FINDING, campaign, command, page, stories};
+use super::{EXIT_FINDING, campaign, command, page, saved, stories, trace};
 
-/// Runs the plan and returns the exit status. With `--trace`, standard output has only the event log.
+/// Runs the plan and returns the exit status. With `--trace`, standard output has only the trace.
 pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     let options = RunOptions {
-        level: if args.trace {
-            Level::Trace
-        } else {
-            Level::Events
+        level: match (args.trace, &args.html) {
+            (true, _) => Level::Trace,
+            (false, Some(_)) => Level::Events,
+            (false, None) => Level::Digest,
         },
-        keep_log: args.trace || args.html.is_some(),
         ..RunOptions::default()
     };
     let started = Instant::now();
@@ -32,19 +31,14 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     let reproduce_command = reproduce_command(args, &plan);
     let stories = stories::of(&plan, &result, &reproduce_command);
     let text = match &result {
-        Ok(report) => render_report(report, &stories, real_s, args.verbose),
+        Ok(report) => render_report(report, &stories, real_s, args),
         Err(_) => stories::text(&stories),
     };
-    match (&result, args.trace) {
-        (Ok(report), true) => {
-            print(&report.logged.text);
-            eprint!("{text}");
-        }
-        (Err(panic), true) => {
-            print(&format!("{panic}\n"));
-            eprint!("{text}");
-        }
-        _ => print(&text),
+    if args.trace {
+        print(&trace_of(&plan, &result));
+        eprint!("{text}");
+    } else {
+        print(&text);
     }
     let mut campaign = lookback_sim::Campaign::new(plan.campaign_config());
     campaign.add(plan.seed(), &result);
@@ -57,12 +51,23 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     if let Some(path) = &args.json {
         write_report(path, &campaign.to_json())?;
     }
+    let file_prefix = campaign::file_prefix(&plan.campaign_config(), plan.seed());
+    if let Some(folder) = &args.save {
+        let listed = match &result {
+            Ok(report) => plan.clone().with_listed_faults(report),
+            Err(_) => plan.clone(),
+        };
+        let files = saved::save(folder, &file_prefix, &listed, &result)?;
+        for path in [files.plan].iter().chain(&files.others) {
+            eprintln!("saved     {}", path.display());
+        }
+    }
     let Some(finding) = Finding::all(&result).into_iter().next() else {
         return Ok(0);
     };
     if plan.is_generated() && !args.trace && args.shrink_runs > 0 {
         let failing = FailingPlan {
-            file_prefix: campaign::file_prefix(&plan.campaign_config(), plan.seed()),
+            file_prefix,
             plan,
             finding,
         };
@@ -72,6 +77,14 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     Ok(EXIT_FINDING)
 }
 
+/// What `--trace` prints. It names no program and no file, so it is the same wherever the run is made.
+pub fn trace_of(plan: &AnyPlan, result: &Result<Report, String>) -> String {
+    match result {
+        Ok(report) => trace::render(report, &stories::of_report(report, &plan.contract())),
+        Err(panic) => format!("{panic}\n"),
+    }
+}
+
 fn reproduce_command(args: &SimulateArgs, plan: &AnyPlan) -> String {
     match &args.plan {
         Some(path) => command::for_plan(path),
@@ -79,20 +92,19 @@ fn reproduce_command(args: &SimulateArgs, plan: &AnyPlan) -> String {
     }
 }
 
-/// The text report of a run that took `real_s` seconds of wall-clock time. `is_verbose` adds what the run has reached.
-fn render_report(report: &Report, stories: &[Story], real_s: f64, is_verbose: bool) -> String {
+/// The text report of a run that took `real_s` seconds of wall-clock time.
+fn render_report(report: &Report, stories: &[Story], real_s: f64, args: &SimulateArgs) -> String {
     let mut text = String::new();
     let (plan, stats) = (&report.plan, &report.stats);
     let bug = plan.bug.map(|bug| format!(" with {}", bug.name()));
     let _ = writeln!(
         text,
-        "seed {} of {}{}: {} of virtual time in {real_s:.2} s, log {:08x} of {} lines",
+        "seed {} of {}{}: {} of virtual time in {real_s:.2} s, log {:08x}",
         plan.seed,
         plan.profile.name,
         bug.unwrap_or_default(),
         format_duration(stats.virtual_us),
         report.logged.digest,
-        report.logged.lines,
     );
     let _ = writeln!(
         text,
@@ -101,10 +113,11 @@ fn render_report(report: &Report, stories: &[Story], real_s: f64, is_verbose: bo
         counted(report.fault_count(), "fault"),
         stats.artefacts,
     );
-    if is_verbose {
+    if args.verbose {
         text += &coverage(report);
     }
-    if !stories.is_empty() {
+    // A trace ends with them.
+    if !stories.is_empty() && !args.trace {
         let _ = write!(text, "\n{}", stories::text(stories));
     }
     for unknown in &report.verdict.unknowns {

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use lookback_checker::history::Entry;
 use lookback_checker::{Contract, Options, Witness, judge};
 use lookback_command::columns;
-use lookback_reporting::story::{self, Story, plain};
+use lookback_reporting::story::{self, Event, Story, plain};
+use lookback_sim::time::EPOCH_US;
 use lookback_sim::{Report, recovery};
 use lookback_verdict::story::{Teller, failure};
 
@@ -13,12 +15,15 @@ use super::systems::AnyPlan;
 /// What the workload calls its kinds of RestoreTableToPointInTime.
 const RESTORES: [&str; 3] = ["RestoreToSecond", "RestoreToMillisecond", "RestoreToLatest"];
 
+const FAULTS_SHOWN_MAX: usize = 4;
+
 /// The stories of a run in the order of `Finding::all`. `command` repeats the run.
 pub fn of(plan: &AnyPlan, result: &Result<Report, String>, command: &str) -> Vec<Story> {
     let mut stories = match result {
         Ok(report) => of_report(report, &plan.contract()),
         Err(panic) => {
             let mut story = failure("the simulation panicked");
+            story.fact("expected", "a run that ends");
             story.fact("got", panic);
             vec![story]
         }
@@ -45,7 +50,8 @@ pub fn of_description(description: &str) -> Story {
     story
 }
 
-fn of_report(report: &Report, contract: &Contract) -> Vec<Story> {
+/// The stories without a command.
+pub fn of_report(report: &Report, contract: &Contract) -> Vec<Story> {
     if report.is_good() {
         return Vec::new();
     }
@@ -59,19 +65,46 @@ fn of_report(report: &Report, contract: &Contract) -> Vec<Story> {
         if exact.is_empty() {
             let mut story = failure(broken.promise);
             story.events = teller.calls_about(&broken.subject);
-            story.fact("seen", &plain::text(&broken.subject));
+            story.fact("expected", &plain::text(&broken.expected));
+            story.fact("got", &plain::text(&broken.got));
             exact.push(story);
         }
         stories.append(&mut exact);
     }
     for operation in &report.unfinished {
         let mut story = failure("an operation does not finish");
-        story.fact("seen", &with_operation_names(operation));
+        story.fact("expected", "its end, once the faults are over");
+        story.fact(
+            "got",
+            &format!("it is still running: {}", with_operation_names(operation)),
+        );
         stories.push(story);
     }
     let mut titles = BTreeSet::new();
     stories.retain(|story| titles.insert(story.title.clone()));
+    for story in &mut stories {
+        add_faults(story, report);
+    }
     stories
+}
+
+/// Shows the faults of a recovery run among the calls of a story, if they are few. After shrinking, each of them matters.
+fn add_faults(story: &mut Story, report: &Report) {
+    if !(1..=FAULTS_SHOWN_MAX).contains(&report.struck.len()) {
+        return;
+    }
+    for entry in &report.history.entries {
+        if let Entry::Fault(fault) = entry {
+            let at_s = (fault.at_us - EPOCH_US) as f64 / 1e6;
+            let event = Event::new(
+                at_s,
+                &format!("({})", fault.kind),
+                fault.note.as_deref().unwrap_or_default(),
+            );
+            let position = story.events.partition_point(|it| it.at_s <= event.at_s);
+            story.events.insert(position, event);
+        }
+    }
 }
 
 fn with_operation_names(text: &str) -> String {

@@ -14,7 +14,7 @@ use lookback_sim::{Campaign, Finding, Sometimes, recovery};
 
 use super::{command, promises, stories};
 
-const FAULT_KINDS_PER_LINE: usize = 7;
+const FAULT_KINDS_PER_LINE: usize = 4;
 /// How many seeds are named for one cause.
 const SEEDS_LISTED_MAX: usize = 5;
 
@@ -90,7 +90,7 @@ pub fn text(
     let sum = |field: fn(&SeedResult) -> u64| campaign.seeds.values().map(field).sum::<u64>();
     let system = match is_reference {
         true => "Lookback's reference model",
-        false => "Lookback's small distributed store",
+        false => "The specimen, not the reference model",
     };
     let _ = writeln!(
         text,
@@ -184,7 +184,14 @@ pub fn fault_name(kind: &str) -> &str {
         "request-dropped" => "lost requests",
         "delayed" => "delayed calls",
         "duplicated" => "duplicated calls",
-        "objects" | "objects-fail" => "failures of S3",
+        "client-clock" => "wrong clocks of clients",
+        "crash" => "crashes",
+        "stall" => "stalls",
+        "clock-step" => "steps of the clock",
+        "clock-drift" => "drifts of the clock",
+        "s3-error" | "objects" | "objects-fail" => "failures of S3",
+        "s3-hang" => "hanging calls of S3",
+        "s3-half-object" => "half objects in S3",
         other => other,
     }
 }

@@ -3,7 +3,7 @@
 use lookback_checker::Contract;
 use lookback_command::CommandError;
 use lookback_sim::campaign::Kind as CampaignConfig;
-use lookback_sim::recovery::{self, PROFILE};
+use lookback_sim::recovery::{self, Faults, PROFILE};
 use lookback_sim::shrink::{self, Budget, Size};
 use lookback_sim::{Finding, Plan, PlantedBug, Report, RunOptions, Specimen, System, run_on};
 use lookback_simulate_options::SystemName;
@@ -98,15 +98,15 @@ impl AnyBug {
     }
 
     /// Whether a finding counts as detecting this bug. For the reference model, the finding must be a violation of the
-    /// contract clause that the bug breaks.
+    /// contract clause that the bug breaks, unless the bug needs a fault.
     pub fn is_caught_by(self, finding: &Finding) -> bool {
         match self {
             Self::Specimen(_) => true,
-            Self::Reference(bug) => match finding {
-                Finding::Violation { rule, .. } => rule == bug.clause(),
-                Finding::Broken(promise) => promise.contains(bug.clause()),
+            Self::Reference(bug) => bug.clause().is_none_or(|clause| match finding {
+                Finding::Violation { rule, .. } => rule == clause,
+                Finding::Broken(promise) => promise.contains(clause),
                 _ => false,
-            },
+            }),
         }
     }
 }
@@ -150,10 +150,7 @@ impl AnyPlan {
         if file.get("reference").is_none() && file.get("scenario").is_none() {
             return Ok(Self::Specimen(Box::new(Plan::from_json(text)?)));
         }
-        let plan: ReferencePlan =
-            lookback_files::read(text, reference::VERSION).map_err(|error| error.to_string())?;
-        plan.scenario.validate()?;
-        Ok(Self::Reference(plan))
+        reference::stored::read(text, file).map(Self::Reference)
     }
 
     pub fn to_json(&self) -> String {
@@ -194,6 +191,14 @@ impl AnyPlan {
         }
     }
 
+    /// The same run with the faults that have struck in `report` as a list, which a reader can see and edit.
+    pub fn with_listed_faults(mut self, report: &Report) -> Self {
+        if let Self::Reference(plan) = &mut self {
+            plan.scenario.faults = Faults::Listed(report.struck.clone());
+        }
+        self
+    }
+
     /// Runs the plan. An `Err` is the message of a panic.
     pub fn run(&self, options: RunOptions) -> Result<Report, String> {
         match self {
@@ -227,20 +232,5 @@ impl AnyPlan {
                 }
             }
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_plans_of_earlier_releases_round_trip() {
-        for stored in [
-            include_str!("../../../../conformance/tests/compatibility/be526b03/plan.json"),
-            include_str!("../../../../conformance/tests/compatibility/dfaa9eaf/plan.json"),
-        ] {
-            assert_eq!(AnyPlan::from_json(stored).unwrap().to_json(), stored);
-        }
     }
 }

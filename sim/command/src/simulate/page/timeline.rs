@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lookback_checker::history::Entry;
 use lookback_checker::picture::timeline::{Bar, Style, Timeline};
 use lookback_command::counted;
-use lookback_sim::{Report, time};
+use lookback_sim::{Logged, Report, time};
 use maud::Html;
 
 /// The timeline of a run, as SVG.
@@ -34,15 +34,13 @@ pub fn render(report: &Report) -> Html {
 fn add_nodes(report: &Report, timeline: &mut Timeline) {
     let mut started_us = BTreeMap::new();
     let mut bars = Vec::new();
-    for line in report.logged.text.lines().skip(1) {
-        let mut fields = line.split_whitespace();
-        let (Some(at), Some(node), Some(event)) = (fields.next(), fields.next(), fields.next())
-        else {
+    for entry in &report.logged.entries {
+        let Logged::Event(event) = entry else {
             continue;
         };
-        // The log gives seconds with six decimals, so dropping the point yields microseconds.
-        let at_us = at.replace('.', "").parse().unwrap_or(0);
-        match event {
+        let (at_us, node) = (event.at_us, event.actor.as_str());
+        let at = format!("{:.6}", at_us as f64 / 1e6);
+        match event.kind.as_str() {
             "start" => {
                 started_us.insert(node, at_us);
             }
@@ -52,10 +50,7 @@ fn add_nodes(report: &Report, timeline: &mut Timeline) {
                 bars.push((node, Bar::new(from_us, at_us, Style::Running, &tooltip)));
             }
             "lead" => {
-                let tooltip = format!(
-                    "{node} leads {} at {at} s",
-                    Vec::from_iter(fields).join(" ")
-                );
+                let tooltip = format!("{node} leads {} at {at} s", event.details);
                 bars.push((node, Bar::new(at_us, at_us, Style::Elected, &tooltip)));
             }
             _ => {}
