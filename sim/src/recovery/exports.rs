@@ -96,11 +96,8 @@ impl Client {
     fn export_input(&self, table: Id, format: Format, request_fields: Value) -> Option<Value> {
         let input = json!({ "TableArn": self.table(table)?.arn, "S3Bucket": BUCKET, "ExportFormat": format.name() });
         // Counted before the request, because an overlapping step may list the export at once.
-        *self
-            .state()
-            .export_counts
-            .entry(self.table(table)?.arn)
-            .or_default() += 1;
+        let arn = self.table(table)?.arn;
+        *self.state().export_counts.entry(arn).or_default() += 1;
         Some(merged(input, request_fields))
     }
 

@@ -110,7 +110,7 @@ impl Transfers {
                     continue;
                 }
                 (Job::Import(import), Some(Bug::RestartRepeatsImports)) => {
-                    drop(import.progress.take())
+                    import.progress.set((0, 0))
                 }
                 _ => {}
             }
