@@ -33,8 +33,9 @@ impl Service {
         self
     }
 
-    /// Whether a restored table is ACTIVE at `now_us` but still lacks items.
+    /// Whether a restored table is ACTIVE at `now_us` but still lacks items. `now_us` is as for [`Service::apply`].
     pub fn has_due_restores(&self, now_us: i64) -> bool {
+        let now_us = self.latest_us(now_us);
         // An event may be the start of a restore job.
         self.storage.has_due_restores(now_us) || self.aws_backup.has_due_event(now_us)
     }
@@ -42,6 +43,7 @@ impl Service {
     /// Copies one batch of a due restore or of an index backfill for the named tables of an account, in any region.
     /// Returns false once those tables are complete. Unknown names are ignored.
     pub fn prepare_tables(&mut self, now_us: i64, account: &str, names: &[&str]) -> bool {
+        let now_us = self.latest_us(now_us);
         self.run_due_jobs(now_us);
         let storage = &mut self.storage;
         self.tenants

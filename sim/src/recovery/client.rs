@@ -199,16 +199,28 @@ impl Client {
             Request::RestoreTableToPointInTime(it) => Some(it.target_table_name.clone()),
             _ => None,
         };
+        // Noted before the request, because an overlapping step may list the export at once.
+        let new_export_token = match &request {
+            Request::ExportTableToPointInTime(it) => it.client_token.clone().filter(|token| {
+                let tokens = &mut self.state().export_tokens;
+                tokens.insert(token.clone(), it.table_arn.clone()).is_none()
+            }),
+            _ => None,
+        };
         let is_duplicated = starts_job && matches!(self.role, Role::Repeating);
         let is_recorded = records_each_attempt(operation);
         let attempt = self
             .attempt(request, is_recorded, table.is_some(), is_duplicated)
             .await;
-        if attempt.is_in_doubt && attempt.result.is_none() {
+        if attempt.is_in_doubt {
             let mut state = self.state();
             // The request may still arrive later, so no new table may reuse this name.
             state.retired_names.extend(table.map(str::to_owned));
-            state.doubtful_tables.extend(restored_table);
+            state
+                .doubtful_tables
+                .extend(restored_table.filter(|_| attempt.result.is_none()));
+        } else if let (Some(token), None | Some(Err(_))) = (new_export_token, &attempt.result) {
+            self.state().export_tokens.remove(&token);
         }
         match &attempt.result {
             Some(Ok(_)) if starts_job => {
@@ -228,14 +240,20 @@ impl Client {
 
     /// Sends a request on items as an SDK does: the same one again if no response arrives, a few times.
     pub async fn send_as_sdk(&self, request: Request, table: &str) -> Attempt {
+        self.state().tables_in_use.push(table.to_owned());
+        let mut attempt = self.send(request.clone(), Some(table)).await;
         for retry in 1..SDK_ATTEMPTS {
-            let attempt = self.send(request.clone(), Some(table)).await;
             if attempt.result.is_some() {
-                return attempt;
+                break;
             }
             self.pause_as_sdk(retry).await;
+            attempt = self.send(request.clone(), Some(table)).await;
         }
-        self.send(request, Some(table)).await
+        let in_use = &mut self.state().tables_in_use;
+        if let Some(position) = in_use.iter().position(|it| it == table) {
+            in_use.swap_remove(position);
+        }
+        attempt
     }
 
     /// The exponential backoff of the SDKs, with full jitter.

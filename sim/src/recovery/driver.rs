@@ -59,14 +59,16 @@ pub(super) struct State {
     pub contents: ContentsCache,
     /// Table names that are never reused, because a delayed write to such a table may still arrive.
     pub retired_names: BTreeSet<String>,
+    /// The table of each call on items that is under way, or waits for its retry.
+    pub tables_in_use: Vec<String>,
     /// The tables that a restore without a response may have created.
     pub doubtful_tables: Vec<String>,
     /// The short number that stands for each id in the names of tables.
     pub name_numbers: BTreeMap<Id, usize>,
     /// The number of CreateBackup steps so far.
     pub backup_count: u32,
-    /// By the ARN of a table: how many of its exports the calls so far may have started.
-    pub export_counts: BTreeMap<String, usize>,
+    /// The token of each export that may have been started, with the ARN of its table.
+    pub export_tokens: BTreeMap<String, String>,
 }
 
 /// Executes the scenario's steps in order, waits out the run's minimum duration, and records the final state.
@@ -123,16 +125,20 @@ pub(super) async fn run(
         admin_stats.ended += u32::from(completed);
     }
     injector.begin_step(scenario.steps.len());
+    let announce = |phase| log.trace("program", "", format_args!("{phase}"));
+    announce("the steps are over; expiries and the last restores follow");
     Sleep::until(EPOCH_US + DURATION_US_MIN).await;
     driver.finish_tasks().await;
     client.record_final_state().await;
     driver.finish_tasks().await;
     injector.end().await;
     if injector.has_struck() {
+        announce("the faults are over; everything is read once more");
         client.audit_everything().await;
     }
     // These checks vary only with the store's settings.
-    if scenario.seed % 4 == 1 {
+    if scenario.seed % 4 == 1 && !scenario.skips_bounds {
+        announce("quotas and lifetimes are tested in another region");
         client.check_bounds().await;
     }
     client.check_invariants();

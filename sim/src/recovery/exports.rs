@@ -95,9 +95,6 @@ impl Client {
 
     fn export_input(&self, table: Id, format: Format, request_fields: Value) -> Option<Value> {
         let input = json!({ "TableArn": self.table(table)?.arn, "S3Bucket": BUCKET, "ExportFormat": format.name() });
-        // Counted before the request, because an overlapping step may list the export at once.
-        let arn = self.table(table)?.arn;
-        *self.state().export_counts.entry(arn).or_default() += 1;
         Some(merged(input, request_fields))
     }
 
@@ -300,15 +297,14 @@ impl Client {
 
     /// A request that has arrived more than once must have started one export at most.
     async fn check_export_count(&self, reply: &Reply, table: Id) -> Option<()> {
-        let arn = self.table(table)?.arn;
         if !reply.is_repeated {
-            *self.state().export_counts.get_mut(&arn)? -= usize::from(reply.result.is_err());
             return Some(());
         }
-        let listed = self.list_exports(table).await?;
-        let requested_count = *self.state().export_counts.get(&arn)?;
+        let (arn, listed) = (self.table(table)?.arn, self.list_exports(table).await?);
+        let tokens = self.state().export_tokens.clone();
+        let requested_count = tokens.values().filter(|it| **it == arn).count();
         let expected =
-            format!("at most {requested_count} exports of {arn}, one for each ClientToken");
+            format!("one export of {arn} for each ClientToken, and so {requested_count} at most");
         self.ensure(
             listed <= requested_count,
             "a repeated request starts a second export (EXPORT-API-001)",

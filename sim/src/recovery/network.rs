@@ -65,7 +65,8 @@ impl Client {
             _ => injector.faults_at(request.operation().name()),
         };
         let (mut transit, mut remarks) = (Transit::default(), Vec::new());
-        let of_program = is_duplicated.then_some((FaultKind::Duplicated, 0));
+        let is_planned = faults.iter().any(|it| it.kind == FaultKind::Duplicated);
+        let of_program = (is_duplicated && !is_planned).then_some((FaultKind::Duplicated, 0));
         let planned = faults.iter().map(|it| (it.kind, it.size_ms));
         for (kind, size_ms) in planned.chain(of_program) {
             if let Some(remark) = self.apply(kind, size_ms * MILLISECOND_US, &mut transit) {

@@ -35,6 +35,9 @@ pub struct Scenario {
     /// Whether imported files have invalid items among the valid ones.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) bad_items: bool,
+    /// Whether the tests of quotas and lifetimes are left out, which every fourth seed has.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) skips_bounds: bool,
     pub(super) steps: Vec<Step>,
 }
 
@@ -140,6 +143,7 @@ impl Scenario {
             faults: Faults::of_seed(seed),
             final_restores: true,
             oldest_restores: true,
+            skips_bounds: false,
             steps: with_tour(with_burst(&program, &rng), seed),
             expiry: rng.chance(EXPIRY_PER_MILLE),
             bad_items: rng.chance(BAD_ITEMS_PER_MILLE),

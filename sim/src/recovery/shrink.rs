@@ -22,7 +22,8 @@ pub struct ShrunkScenario {
     pub finished: bool,
 }
 
-const SIMPLIFICATIONS: [fn(&mut Scenario); 7] = [
+const SIMPLIFICATIONS: [fn(&mut Scenario); 8] = [
+    |it| it.skips_bounds = true,
     |it| it.expiry = false,
     |it| it.bad_items = false,
     |it| it.writers = 0,

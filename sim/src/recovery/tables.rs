@@ -255,9 +255,11 @@ impl Client {
         .await?;
         self.count_if_crashed(began_us, CoveragePoint::CrashDuringDeletion);
         self.set_table(id, table.clone());
-        // Lets the writers' last calls return before the name is reused.
+        // Lets the writers' last calls return. The name is not reused while one of them could reach the new table.
         sleep_us(SECOND_US).await;
-        self.state().used_names.remove(&table.name);
+        if !self.state().tables_in_use.contains(&table.name) {
+            self.state().used_names.remove(&table.name);
+        }
         self.state().first_free_suffixes.clear();
         if table.has_recovery {
             let search = self.find_system_backup(id, string_at(&description, "/TableId"));

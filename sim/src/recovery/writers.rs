@@ -65,7 +65,11 @@ impl Client {
                 let item = merged(json!({ "writer": { "S": at_us.to_string() } }), key);
                 let input = json!({ "TableName": table.name, "Item": item });
                 let request = writer.request(Operation::PutItem, &input)?;
-                writer.send(request, Some(&table.name)).await.result?.ok()?;
+                writer
+                    .send_as_sdk(request, &table.name)
+                    .await
+                    .result?
+                    .ok()?;
                 // A stall makes it take effect later.
                 let exact_write = (now_us() == at_us).then_some((id, at_us));
                 writer.state().exact_writes.extend(exact_write);

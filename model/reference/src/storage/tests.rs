@@ -436,3 +436,22 @@ fn a_deferred_restore_to_the_current_instant_excludes_later_writes() {
     }
     assert_eq!(aws.item_count("again"), 5);
 }
+
+#[test]
+fn a_deferred_restore_stays_due_when_the_clock_goes_back() {
+    let mut aws = Aws::new();
+    aws.service = std::mem::take(&mut aws.service).with_deferred_restores();
+    aws.set_recovery(true, None);
+    for key in 0..5 {
+        aws.put(key, 0);
+    }
+    let restore = json!({"SourceTableName": "music", "TargetTableName": "again", "RestoreDateTime": aws.now_us / SECOND_US});
+    aws.call("RestoreTableToPointInTime", restore);
+    aws.now_us += 2 * SECOND_US;
+    aws.make_idle_calls(1);
+    aws.now_us -= 2 * SECOND_US;
+    assert!(aws.service.has_due_restores(aws.now_us));
+    let account = aws.caller.account.clone();
+    while aws.service.prepare_tables(aws.now_us, &account, &["again"]) {}
+    assert_eq!(aws.item_count("again"), 5);
+}

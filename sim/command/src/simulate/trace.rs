@@ -22,9 +22,9 @@ pub use names::Names;
 
 /// A longer request or response loses entries of its lists and items.
 const SIDE_CHARS_MAX: usize = 300;
-/// The widths of the columns. The longest operation sticks out.
+/// The widths of the columns.
 const ACTOR_WIDTH: usize = 7;
-const OPERATION_WIDTH: usize = 18;
+const OPERATION_WIDTH: usize = 25;
 
 /// The trace of a run that has kept its whole log. It ends with the stories of its findings.
 pub fn render(report: &Report, stories: &[Story]) -> String {

@@ -69,7 +69,10 @@ impl<'a> Calls<'a> {
                 Entry::Return(returned) => drop(all.returns.insert(returned.id, returned)),
                 Entry::Artefact(artefact) => drop(all.artefacts.insert(artefact.id, artefact)),
                 Entry::Fault(fault) => all.faults.push(fault),
-                Entry::Estimate(it) => all.offset_us = it.offset_us_min.midpoint(it.offset_us_max),
+                // The least offset that fits, so that a time which a client has asked for looks as it does to that client.
+                Entry::Estimate(it) => {
+                    all.offset_us = it.offset_us_min.max(it.offset_us_max.min(0))
+                }
                 _ => {}
             }
         }
