@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use crate::recovery::FaultKind;
 use crate::rng::{SeededRng, Stream};
-use crate::{RunContext, time};
+use crate::{RunContext, runtime, time};
 
 /// A call of S3 has failed. An upload may have left a part of its object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -87,6 +87,10 @@ impl Bucket {
     ) -> Result<T, S3Error> {
         let (injector, log) = (&self.context.injector, &self.context.log);
         let latency = || time::sleep_us(self.rng.between(1_000, 20_000));
+        injector
+            .s3_calls
+            .borrow_mut()
+            .push((runtime::now_us(), operation));
         let faults = injector.faults_at(operation);
         injector.before_effect(&faults);
         latency().await;

@@ -28,7 +28,7 @@ pub enum Finding {
 }
 
 /// A violation that the workload detected itself, because the checker cannot see it in the recorded history of calls.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BrokenPromise {
     /// A description of the violated guarantee with its clause id, without details of the run.
     pub promise: &'static str,
@@ -38,6 +38,10 @@ pub struct BrokenPromise {
     pub expected: String,
     /// What came instead.
     pub got: String,
+    /// When it was noticed, in microseconds since the Unix epoch.
+    pub at_us: i64,
+    /// The request that began the failing work, if it is known: when it was sent, its operation, and its JSON.
+    pub origin: Option<(i64, &'static str, String)>,
 }
 
 impl fmt::Display for BrokenPromise {
@@ -159,6 +163,7 @@ mod tests {
                 subject: table.to_owned(),
                 expected: "a window from 00:10:00".to_owned(),
                 got: "one from 00:00:00".to_owned(),
+                ..BrokenPromise::default()
             }],
             ..Report::empty(&plan)
         };

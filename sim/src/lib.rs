@@ -1,7 +1,8 @@
 //! Deterministic simulation of a store under virtual time and faults, with its history of calls verified by `lookback-checker`.
 //!
-//! Entry points: [`run()`] runs a [`Plan`] on the built-in distributed store, the [`Specimen`]; [`run_on`] runs it on
-//! any [`System`]; [`recovery`] runs weeks of backups and restores; [`search()`] finds and shrinks a failing seed.
+//! Entry points: [`recovery`] takes any [`System`], such as the reference model, through weeks of backups, restores and faults.
+//! [`run_on`] runs the short, dense load of a [`Plan`] on one, and [`search()`] finds and shrinks a failing seed of that load.
+//! [`run()`] runs a plan on the [`Specimen`], a small distributed store, to which most modules here belong:
 //!
 //! ```text
 //!  clients ──> routers ──> partitions: Raft over three storage nodes each ──> archive: log segments, snapshots
@@ -9,7 +10,7 @@
 //!     └── history ──> lookback-checker
 //! ```
 //!
-//! The built-in store follows DynamoDB's published design: a backup request records a timestamp, and the backup is built
+//! The specimen follows DynamoDB's published design: a backup request records a timestamp, and the backup is built
 //! later from the last snapshot and the log up to that timestamp. Each item is captured when its leader's clock showed
 //! the timestamp, so only clock skew separates those instants. With hybrid logical clocks the backup is consistent.
 //!

@@ -75,6 +75,7 @@ pub fn run(
                 subject: unknown.subject.clone(),
                 expected: "a verdict on every check".to_owned(),
                 got: format!("none on {}: {}", unknown.subject, unknown.reason),
+                ..Default::default()
             }),
     );
     // The history states the error of the service's clock, so the tolerance for the clocks of real services is not needed.
@@ -87,6 +88,7 @@ pub fn run(
             subject: format!("{} {id}", reading.kind.replace('-', " ")),
             expected: "the items of the requested millisecond".to_owned(),
             got: "those of another time, within a minute of it".to_owned(),
+            ..Default::default()
         }));
     // A full export within the tolerance still keeps its promise, which allows a minute (EXPORT-FULL-009).
     let failed = inexact

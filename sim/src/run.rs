@@ -146,7 +146,7 @@ pub(crate) struct WorkloadResult {
     pub steps: Option<StepList>,
 }
 
-/// Runs a plan on the built-in store ([`Specimen`]) and checks the history.
+/// Runs a plan on the [`Specimen`] and checks the history.
 ///
 /// # Errors
 /// The simulation panicked: its message.

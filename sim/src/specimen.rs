@@ -1,4 +1,4 @@
-//! [`Specimen`], the built-in distributed store that the simulation tests, as an implementation of [`System`].
+//! The [`Specimen`], a small distributed store, as an implementation of [`System`].
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

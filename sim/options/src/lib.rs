@@ -73,7 +73,7 @@ pub struct SimulateArgs {
     /// What to simulate: the reference model, or the specimen, a small distributed store [default: reference]
     #[arg(long, value_name = "NAME", conflicts_with = "plan")]
     pub system: Option<SystemName>,
-    #[arg(long, value_name = "NAME", value_parser = profiles::parse, help = profiles::help(), long_help = profiles::long_help())]
+    #[arg(long, value_name = "NAME", help_heading = "The specimen", value_parser = profiles::parse, help = profiles::help(), long_help = profiles::long_help())]
     pub profile: Option<String>,
     /// How many seeds; with --bugs, at most for each bug [default: 8; 200 of the specimen, or with --bug, --bugs or --until-flat]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]

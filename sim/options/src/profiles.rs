@@ -1,4 +1,4 @@
-//! The profiles of the sample store, as the help shows them.
+//! The profiles of the specimen, as the help shows them.
 
 /// The name and the description of each profile of `lookback-sim`, in its order.
 pub const PROFILES: &[(&str, &str)] = &[
@@ -62,7 +62,7 @@ fn names() -> String {
 
 pub(crate) fn help() -> String {
     format!(
-        "Run the sample store with this load and these faults: {}; NAME+hybrid takes backups at a hybrid logical clock time \
+        "The load and the faults of --system specimen: {}; NAME+hybrid takes backups at a hybrid logical clock time \
          [default: quick; with --bug, the one that shows the bug]",
         names()
     )

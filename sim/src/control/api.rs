@@ -347,5 +347,5 @@ pub(super) fn backup_not_found(arn: &str) -> ServiceError {
 }
 
 pub(super) fn unsupported() -> ServiceError {
-    ServiceError::validation("the simulated store does not support this operation")
+    ServiceError::validation("the specimen does not support this operation")
 }

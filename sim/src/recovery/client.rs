@@ -2,7 +2,7 @@
 //!
 //! Methods return `None` to abandon the current step. If the reason is a violation, they have already reported it.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use futures::channel::oneshot;
@@ -46,6 +46,8 @@ pub(super) struct Client {
     pub role: Role,
     /// The guarantee that its current step tests, and that a failure of the step therefore breaks.
     pub tested: Cell<Option<Guarantee>>,
+    /// The last request of its current step that starts a job, and when it was sent.
+    pub last_job: RefCell<Option<(i64, Request)>>,
 }
 
 /// What is special about the calls of a client.
@@ -133,6 +135,7 @@ impl Client {
             number,
             role,
             tested: Cell::new(None),
+            last_job: RefCell::default(),
         }
     }
 
@@ -193,6 +196,9 @@ impl Client {
         {
             drop(begin);
             started.await.ok();
+        }
+        if starts_job {
+            self.last_job.replace(Some((now_us(), request.clone())));
         }
         let restored_table = match &request {
             Request::RestoreTableFromBackup(it) => Some(it.target_table_name.clone()),
@@ -371,12 +377,22 @@ impl Client {
                 let subject = input.as_object()?.values().filter_map(Value::as_str);
                 let subject = subject.max_by_key(|it| it.len()).unwrap_or_default();
                 let expected = format!("{} within {}", goal.expected, format_duration(DEADLINE_US));
-                let got = format!(
+                let mut got = format!(
                     "{} from {} of {subject}, still after {}",
                     error.unwrap_or(goal.pending),
                     operation.name(),
                     format_duration(now_us() - patience.started_us)
                 );
+                if matches!(
+                    operation,
+                    Operation::DescribeExport | Operation::DescribeImport
+                ) {
+                    got += &self
+                        .driver
+                        .context
+                        .injector
+                        .describe_s3_calls_since(patience.started_us);
+                }
                 return self.fail(goal.promise, subject, [&expected, &got]);
             }
         }

@@ -117,6 +117,7 @@ pub(super) async fn run(
             );
         }
         let completed = client.execute(step).await.is_some();
+        client.last_job.take();
         client.audit_after_fault().await;
         completed_in_a_row = if completed { completed_in_a_row + 1 } else { 0 };
         client.check_invariants();
@@ -222,6 +223,14 @@ impl Client {
             subject: subject.to_owned(),
             expected: expected.to_owned(),
             got: got.to_owned(),
+            at_us: runtime::now_us(),
+            origin: self.last_job.borrow().as_ref().map(|(at_us, request)| {
+                (
+                    *at_us,
+                    request.operation().name(),
+                    request.to_raw_json().to_string(),
+                )
+            }),
         };
         let (log, actor) = (&self.driver.context.log, format_args!("c{}", self.number));
         log.trace(actor, "FAIL", format_args!("{promise}"));
@@ -277,6 +286,7 @@ impl Client {
             Step::Export { .. } | Step::ReadExport { .. } => Some(Guarantee::Export),
             _ => None,
         };
+        self.last_job.take();
         let outer = self.tested.replace(guarantee);
         let result = self.dispatch(step).await;
         self.tested.set(outer);

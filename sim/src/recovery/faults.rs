@@ -99,6 +99,11 @@ impl FaultKind {
         )
     }
 
+    /// Whether it strikes a client, or the network between a client and the service.
+    pub fn is_of_client(self) -> bool {
+        !self.is_of_service() && !self.is_of_s3()
+    }
+
     pub(crate) fn is_of_s3(self) -> bool {
         matches!(self, Self::S3Error | Self::S3Hang | Self::S3HalfObject)
     }

@@ -197,5 +197,5 @@ fn storage_key_prefix(route: &TableRoute, partition_key: &Item) -> Result<String
 }
 
 fn unsupported() -> ServiceError {
-    ServiceError::validation("the simulated store supports neither indexes nor filters")
+    ServiceError::validation("the specimen supports neither indexes nor filters")
 }

@@ -176,6 +176,7 @@ impl Workload {
             subject: table.to_owned(),
             expected: expected.to_owned(),
             got: got.to_owned(),
+            ..BrokenPromise::default()
         };
         let mut admin_stats = self.admin_stats.borrow_mut();
         admin_stats.add_violation(guarantee, violation);

@@ -127,10 +127,12 @@ fn of_crashes() -> Vec<Mutant> {
                     model.remember("crash", (model.now_s() * 1e3).floor() / 1e3);
                 }
                 let (crash_s, requested_s) = (model.recall("crash").as_f64(), call.body.number("/RestoreDateTime"));
+                if requested_s.is_none() || crash_s <= requested_s {
+                    return model.forward(&call);
+                }
                 let window = model.recovery_description(call.text("SourceTableName"));
-                let is_restorable = window.number("/EarliestRestorableDateTime").is_some_and(|it| Some(it) <= requested_s)
-                    && crash_s <= window.number("/LatestRestorableDateTime");
-                if !is_restorable || crash_s <= requested_s {
+                let restorable_s = window.number("/EarliestRestorableDateTime")..=window.number("/LatestRestorableDateTime");
+                if !restorable_s.contains(&requested_s) || !restorable_s.contains(&crash_s) {
                     return model.forward(&call);
                 }
                 let mut reply = model.forward(&call.with("RestoreDateTime", crash_s));

@@ -145,7 +145,7 @@ fn contradiction(violation: &Violation, copies: &Copies<'_>, scene: &mut Scene<'
     let details = Some(witness.details()).filter(|it| !it.is_empty());
     story.fact(
         "got",
-        &plain::text(&copies.with_names(details.unwrap_or(witness.headline()))),
+        &plain::unambiguous_text(&copies.with_names(details.unwrap_or(witness.headline()))),
     );
     for fact in &witness.facts {
         match fact.source {
@@ -172,7 +172,8 @@ fn contradiction(violation: &Violation, copies: &Copies<'_>, scene: &mut Scene<'
 /// What had to come instead of a contradiction.
 fn expected(violation: &Violation) -> &str {
     match violation.rule {
-        Rule::ControlPlane => &violation.witness.expected,
+        _ if !violation.witness.expected.is_empty() => &violation.witness.expected,
+        Rule::ControlPlane => "a response that follows from the calls before it",
         Rule::ItemOrder => "one order of the item's writes that explains all that was read of it",
         Rule::AnchorInCall => "a time between the request and its response",
         Rule::AnchorAsAsked => "the requested time",

@@ -48,7 +48,9 @@ fn unrestorable_violation(trace: &Trace, backup: &Backup) -> Option<Violation> {
         "An acknowledged backup cannot be restored. No call deleted {}, and its restore returned {error}.",
         backup.arn
     );
-    Some(violation(trace, clause, summary, facts))
+    let mut violation = violation(trace, clause, summary, facts);
+    violation.witness.expected = "a restore of the backup".to_owned();
+    Some(violation)
 }
 
 fn missing_system_backup_violation(trace: &Trace, missing: &MissingSystemBackup) -> Violation {
@@ -74,10 +76,10 @@ fn missing_system_backup_violation(trace: &Trace, missing: &MissingSystemBackup)
         )
     );
     // The backup is documented, but the deadline for listing it rests on observation.
-    Violation {
-        grade: Grade::Inference,
-        ..violation(trace, "SYSTEM-BACKUP-001", summary, facts)
-    }
+    let mut violation = violation(trace, "SYSTEM-BACKUP-001", summary, facts);
+    violation.grade = Grade::Inference;
+    violation.witness.expected = format!("a SYSTEM backup of {}", missing.table);
+    violation
 }
 
 /// A violation of a clause that needs no search: the events in `facts` contradict it directly.

@@ -1,6 +1,6 @@
 //! The HTML report of a run: its promises, its picture, and the violations.
 //!
-//! A run of the reference model is drawn over its [`weeks`], and one of the distributed store as a [`timeline`] of nodes and calls.
+//! A run of the reference model is drawn over its [`weeks`], and one of the specimen as a [`timeline`] of nodes and calls.
 
 mod timeline;
 mod weeks;

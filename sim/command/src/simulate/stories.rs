@@ -6,6 +6,7 @@ use lookback_checker::history::Entry;
 use lookback_checker::{Contract, Options, Witness, judge};
 use lookback_command::columns;
 use lookback_reporting::story::{self, Event, Story, plain};
+use lookback_sim::recovery::FaultKind;
 use lookback_sim::time::EPOCH_US;
 use lookback_sim::{Report, recovery};
 use lookback_verdict::story::{Teller, failure};
@@ -57,6 +58,9 @@ pub fn of_report(report: &Report, contract: &Contract) -> Vec<Story> {
     }
     let teller = Teller::new(&report.history, &report.verdict, contract);
     let mut stories = teller.stories();
+    for story in &mut stories {
+        add_faults(story, report, None);
+    }
     for broken in &report.broken {
         let mut exact = Vec::new();
         if broken.promise == recovery::INEXACT_TIME {
@@ -65,6 +69,16 @@ pub fn of_report(report: &Report, contract: &Contract) -> Vec<Story> {
         if exact.is_empty() {
             let mut story = failure(broken.promise);
             story.events = teller.calls_about(&broken.subject);
+            if let (true, Some((at_us, operation, input))) =
+                (story.events.is_empty(), &broken.origin)
+            {
+                story.events.push(Event::new(
+                    seconds(*at_us),
+                    operation,
+                    &plain::request_text(input),
+                ));
+            }
+            add_faults(&mut story, report, Some(broken.at_us));
             story.fact("expected", &plain::text(&broken.expected));
             story.fact("got", &plain::text(&broken.got));
             exact.push(story);
@@ -82,28 +96,55 @@ pub fn of_report(report: &Report, contract: &Contract) -> Vec<Story> {
     }
     let mut titles = BTreeSet::new();
     stories.retain(|story| titles.insert(story.title.clone()));
-    for story in &mut stories {
-        add_faults(story, report);
-    }
     stories
 }
 
-/// Shows the faults of a recovery run among the calls of a story, if they are few. After shrinking, each of them matters.
-fn add_faults(story: &mut Story, report: &Report) {
-    if !(1..=FAULTS_SHOWN_MAX).contains(&report.struck.len()) {
-        return;
-    }
-    for entry in &report.history.entries {
-        if let Entry::Fault(fault) = entry {
-            let at_s = (fault.at_us - EPOCH_US) as f64 / 1e6;
-            let event = Event::new(
-                at_s,
-                &format!("({})", fault.kind),
-                fault.note.as_deref().unwrap_or_default(),
-            );
-            let position = story.events.partition_point(|it| it.at_s <= event.at_s);
-            story.events.insert(position, event);
+fn seconds(at_us: i64) -> f64 {
+    (at_us - EPOCH_US) as f64 / 1e6
+}
+
+/// Shows the faults of a recovery run among the calls of a story. If the run has few, as after shrinking, each of them matters. Otherwise
+/// those of the service and its S3 are shown that have struck during the story: all if they are few, and the first ones after the
+/// request of work that a client has found wrong at `noticed_us`.
+fn add_faults(story: &mut Story, report: &Report, noticed_us: Option<i64>) {
+    let mut faults = Vec::from_iter(report.history.entries.iter().filter_map(
+        |entry| match entry {
+            Entry::Fault(fault) if !report.struck.is_empty() => {
+                let note = fault.note.as_deref().unwrap_or_default();
+                Some((
+                    fault,
+                    Event::new(seconds(fault.at_us), &format!("({})", fault.kind), note),
+                ))
+            }
+            _ => None,
+        },
+    ));
+    if report.struck.len() > FAULTS_SHOWN_MAX {
+        let (Some(first), Some(last)) = (story.events.first(), story.events.last()) else {
+            return;
+        };
+        let period_s = match noticed_us {
+            Some(noticed_us) => last.at_s..=seconds(noticed_us) as u64,
+            None => first.at_s..=last.at_s,
+        };
+        let is_of_call = |kind: &str| {
+            FaultKind::ALL
+                .iter()
+                .any(|it| it.name() == kind && it.is_of_client())
+        };
+        faults.retain(|(fault, event)| period_s.contains(&event.at_s) && !is_of_call(&fault.kind));
+        if noticed_us.is_none() && faults.len() > FAULTS_SHOWN_MAX {
+            return;
         }
+        faults.truncate(FAULTS_SHOWN_MAX);
+    }
+    for (_, event) in faults {
+        // Times are whole seconds. Within one, a fault most likely follows the first call, and precedes the one that shows its damage.
+        let after_calls = story.events.partition_point(|it| it.at_s <= event.at_s);
+        let is_last = noticed_us.is_none() && after_calls == story.events.len() && after_calls > 1;
+        story
+            .events
+            .insert(after_calls - usize::from(is_last), event);
     }
 }
 

@@ -16,7 +16,7 @@ use super::reference::{self, ReferenceBug, ReferencePlan};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum AnyBug {
-    /// A bug of the built-in distributed store.
+    /// A bug of the specimen.
     Specimen(PlantedBug),
     /// A mutant of the reference model.
     Reference(ReferenceBug),
@@ -40,7 +40,7 @@ impl AnyBug {
         })
     }
 
-    /// The planted bug of a campaign. `CampaignConfig::mutant` can only hold a bug of the distributed store, so a bug of the reference
+    /// The planted bug of a campaign. `CampaignConfig::mutant` can only hold a bug of the specimen, so a bug of the reference
     /// model is encoded in the profile name.
     pub fn from_campaign_config(config: &CampaignConfig) -> Option<Self> {
         let reference = ReferenceBug::all().find(|bug| bug.system_name() == config.profile);
@@ -115,7 +115,7 @@ impl AnyBug {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum AnyPlan {
-    /// A plan for the built-in distributed store.
+    /// A plan for the specimen.
     Specimen(Box<Plan>),
     /// A plan for the reference model.
     Reference(ReferencePlan),

@@ -1,5 +1,5 @@
 //! `lookback simulate --system reference`, as a user runs it. That system is the in-memory model of DynamoDB, not the
-//! simulated distributed store.
+//! specimen.
 
 use std::path::Path;
 use std::process::Command;

@@ -18,7 +18,7 @@ use lookback_traffic::AdminOperationKind::{
 };
 use lookback_traffic::Traffic;
 
-/// The built-in store, except that some calls of one operation get a fixed result.
+/// The specimen, except that some calls of one operation get a fixed result.
 #[derive(Clone)]
 struct Altered {
     operation: &'static str,

@@ -33,6 +33,8 @@ pub(crate) struct Injector {
     call_counts: RefCell<BTreeMap<&'static str, u32>>,
     /// All that was drawn, or found in the list.
     struck: RefCell<Vec<PlannedFault>>,
+    /// The time and the operation of each call that the service has made to S3.
+    pub s3_calls: RefCell<Vec<(i64, &'static str)>>,
     client_clock_errors_us: RefCell<BTreeMap<u32, i64>>,
     is_down: Cell<bool>,
     /// The sender is dropped at the next crash, which ends the calls that are under way.
@@ -64,6 +66,7 @@ impl Injector {
             step: Cell::new(0),
             call_counts: RefCell::default(),
             struck: RefCell::default(),
+            s3_calls: RefCell::default(),
             client_clock_errors_us: RefCell::default(),
             is_down: Cell::new(false),
             next_crash: RefCell::new(crash_signal()),
@@ -246,6 +249,19 @@ impl Injector {
         self.until_available().await;
         time::step_clock(-time::clock_error_us());
         Sleep::until(now_us() + CLOCK_ERROR_MS_MAX * MILLISECOND_US).await;
+    }
+
+    /// Says how far a job has come that never ends, to follow its status.
+    pub fn describe_s3_calls_since(&self, since_us: i64) -> String {
+        let calls = self.s3_calls.borrow();
+        let count = calls.iter().filter(|(at_us, _)| *at_us >= since_us).count();
+        match calls.last().filter(|_| count > 0) {
+            Some((at_us, operation)) => format!(
+                "; S3 got its last call, a {operation} and number {count} since the request, after {}",
+                format_duration(at_us - since_us)
+            ),
+            None => String::new(),
+        }
     }
 
     pub fn set_client_clock(&self, client: u32, error_us: i64) {

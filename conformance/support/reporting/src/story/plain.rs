@@ -140,6 +140,14 @@ pub fn text_with_ids(raw: &str) -> String {
     text(&pattern.replace_all(raw, with_id))
 }
 
+/// Like [`text`], with ids if the short names would make two jobs of the text look like one.
+pub fn unambiguous_text(raw: &str) -> String {
+    match confuses_arns(raw, raw) {
+        true => text_with_ids(raw),
+        false => text(raw),
+    }
+}
+
 /// The ARN of a backup, an export or an import.
 struct JobArn<'t> {
     short_name: String,
