@@ -262,7 +262,7 @@ impl Violation {
 pub struct Witness {
     /// The first sentence says what is wrong; the rest gives the item, times and values.
     pub summary: String,
-    /// What had to come instead, for a wrong response about a table, a backup or an export. Otherwise empty.
+    /// What had to come instead, if the facts contradict a clause directly. Otherwise empty.
     pub expected: String,
     /// The events that contradict each other, in chronological order.
     pub facts: Vec<Fact>,

@@ -18,18 +18,24 @@ def promises(shell: Shell, simulate: Part, sample: Part) -> None:
     shell.compare(shell.run(simulate, 0), sample, FIGURES)
 
 
-@example("simulation", "--bugs", caveat="the sample store's bugs, which the gate looks for; `--bugs` gets the model's")
-def seeds(shell: Shell, swarm: Part, bugs: Part) -> None:
-    """The model's bugs take a quarter of the time."""
+@example("simulation", "--bug restart", "a repeated request", "--plan target", "the connection breaks")
+def finding(shell: Shell, bug: Part, report: Part, plan: Part, trace: Part) -> None:
+    """The second command reads the plan that the first has saved."""
+    shell.compare(shell.run(bug, 1), report)
+    shell.compare(shell.run(plan, 1), trace)
+
+
+@example("simulation", "--system specimen")
+def specimen(shell: Shell, swarm: Part) -> None:
+    """With fewer seeds."""
     shell.run(swarm, 0, "2 seeds", options="--seeds 2")
-    shell.run(bugs, 0, "caught", options="--system reference --shrink-runs 0")
 
 
-@example("simulation", "--meta")
-def one_run(shell: Shell, meta: Part, one: Part) -> None:
-    """The log goes to its file."""
+@example("simulation", "--save runs", "--meta")
+def one_run(shell: Shell, one: Part, meta: Part) -> None:
+    """The trace goes to its file."""
+    shell.run(one, 0, wrote=["17.html", "17.log", "runs/reference-17.plan.json", "runs/reference-17.jsonl"])
     shell.run(meta, 0, "equal", options="--seeds 1")
-    shell.run(one, 0, wrote=["17.html", "17.log"])
 
 
 @example("simulation", "--regressions", "--shard")

@@ -50,6 +50,13 @@ impl<'a> Teller<'a> {
         }
     }
 
+    /// Counts the times of the stories from this instant, and not from the first call.
+    #[must_use]
+    pub fn starting_at(mut self, start_us: i64) -> Self {
+        self.calls.start_us = start_us;
+        self
+    }
+
     /// One story for each kind of violation, because one defect breaks a rule for many items. The caller adds the command.
     pub fn stories(&self) -> Vec<Story> {
         let mut stories: Vec<Story> = Vec::new();

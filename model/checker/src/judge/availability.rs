@@ -48,9 +48,13 @@ fn unrestorable_violation(trace: &Trace, backup: &Backup) -> Option<Violation> {
         "An acknowledged backup cannot be restored. No call deleted {}, and its restore returned {error}.",
         backup.arn
     );
-    let mut violation = violation(trace, clause, summary, facts);
-    violation.witness.expected = "a restore of the backup".to_owned();
-    Some(violation)
+    Some(violation(
+        trace,
+        clause,
+        summary,
+        "a restore of the backup",
+        facts,
+    ))
 }
 
 fn missing_system_backup_violation(trace: &Trace, missing: &MissingSystemBackup) -> Violation {
@@ -76,10 +80,11 @@ fn missing_system_backup_violation(trace: &Trace, missing: &MissingSystemBackup)
         )
     );
     // The backup is documented, but the deadline for listing it rests on observation.
-    let mut violation = violation(trace, "SYSTEM-BACKUP-001", summary, facts);
-    violation.grade = Grade::Inference;
-    violation.witness.expected = format!("a SYSTEM backup of {}", missing.table);
-    violation
+    let expected = format!("a SYSTEM backup of {}", missing.table);
+    Violation {
+        grade: Grade::Inference,
+        ..violation(trace, "SYSTEM-BACKUP-001", summary, &expected, facts)
+    }
 }
 
 /// A violation of a clause that needs no search: the events in `facts` contradict it directly.
@@ -87,9 +92,14 @@ pub(super) fn violation(
     trace: &Trace,
     clause: &str,
     summary: String,
+    expected: &str,
     facts: Vec<Fact>,
 ) -> Violation {
-    Violation::of_clause(clause, Witness::amid_faults(trace, summary, facts))
+    let witness = Witness {
+        expected: expected.to_owned(),
+        ..Witness::amid_faults(trace, summary, facts)
+    };
+    Violation::of_clause(clause, witness)
 }
 
 /// Describes a call and its outcome as an event of a witness.

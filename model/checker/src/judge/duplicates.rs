@@ -32,6 +32,6 @@ pub(super) fn judge(trace: &Trace) -> Option<Violation> {
     fact.item = Some(name);
     Some(Violation {
         also: trace.duplicate_items.len() as u64 - 1,
-        ..violation(trace, "ITEM-021", summary, vec![fact])
+        ..violation(trace, "ITEM-021", summary, "each key once", vec![fact])
     })
 }

@@ -61,6 +61,12 @@ pub(super) fn judge(context: &CheckContext<'_>, non_linearizable: &[u32], findin
     );
     findings.violations.push(Violation {
         also: differences.count() as u64,
-        ..violation(trace, "BACKUP-CREATE-017", summary, vec![first, second])
+        ..violation(
+            trace,
+            "BACKUP-CREATE-017",
+            summary,
+            "the same items in each restore of the backup",
+            vec![first, second],
+        )
     });
 }

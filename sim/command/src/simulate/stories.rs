@@ -56,7 +56,7 @@ pub fn of_report(report: &Report, contract: &Contract) -> Vec<Story> {
     if report.is_good() {
         return Vec::new();
     }
-    let teller = Teller::new(&report.history, &report.verdict, contract);
+    let teller = Teller::new(&report.history, &report.verdict, contract).starting_at(EPOCH_US);
     let mut stories = teller.stories();
     for story in &mut stories {
         add_faults(story, report, None);
@@ -124,7 +124,15 @@ fn add_faults(story: &mut Story, report: &Report, noticed_us: Option<i64>) {
             return;
         };
         let period_s = match noticed_us {
-            Some(noticed_us) => last.at_s..=seconds(noticed_us) as u64,
+            // The changes of a table are only its background, while all attempts at a call belong to the story.
+            Some(noticed_us) => {
+                let attempts = story
+                    .events
+                    .iter()
+                    .rev()
+                    .take_while(|it| it.operation == last.operation);
+                attempts.last().unwrap_or(last).at_s..=seconds(noticed_us) as u64
+            }
             None => first.at_s..=last.at_s,
         };
         let is_of_call = |kind: &str| {
@@ -141,7 +149,11 @@ fn add_faults(story: &mut Story, report: &Report, noticed_us: Option<i64>) {
     for (_, event) in faults {
         // Times are whole seconds. Within one, a fault most likely follows the first call, and precedes the one that shows its damage.
         let after_calls = story.events.partition_point(|it| it.at_s <= event.at_s);
-        let is_last = noticed_us.is_none() && after_calls == story.events.len() && after_calls > 1;
+        let is_last = story
+            .events
+            .last()
+            .is_some_and(|it| it.at_s == event.at_s && !it.operation.starts_with('('))
+            && after_calls > 1;
         story
             .events
             .insert(after_calls - usize::from(is_last), event);
@@ -161,5 +173,7 @@ fn without_tolerance(report: &Report, contract: &Contract) -> Vec<Story> {
         promise.band_us = promise.sure_us.unwrap_or(promise.band_us);
     }
     let verdict = judge(&report.history, &exact, &Options::default());
-    Teller::new(&report.history, &verdict, &exact).stories()
+    Teller::new(&report.history, &verdict, &exact)
+        .starting_at(EPOCH_US)
+        .stories()
 }

@@ -73,6 +73,9 @@ fn call(exchange: &Exchange, names: &mut Names) -> String {
     let mut input: Value = exchange.input.get().parse().unwrap_or_default();
     if let Some(fields) = input.as_object_mut() {
         fields.remove("S3Bucket");
+        if let Some(token) = fields.get_mut("NextToken") {
+            *token = "…".into();
+        }
     }
     names.replace_in(&mut input);
     let request = plain::request(&input, TableDefinition::Hidden, &|_| None);

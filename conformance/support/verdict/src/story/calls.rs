@@ -46,8 +46,8 @@ pub struct Calls<'a> {
     returns: BTreeMap<u64, &'a Return>,
     pub artefacts: BTreeMap<u64, &'a Artefact>,
     faults: Vec<&'a Fault>,
-    /// The time of the first call.
-    start_us: i64,
+    /// What the times of a story count from.
+    pub start_us: i64,
     /// How far the service's clock is ahead of the one that times the calls.
     offset_us: i64,
 }
@@ -102,10 +102,21 @@ impl<'a> Calls<'a> {
             .unwrap_or_default()
     }
 
-    /// The changes of the table `subject`, or else the first call whose response has that ARN.
+    /// The changes of the table `subject`, or else the first call whose response has that ARN, with the earlier attempts at it.
     pub fn about(&self, subject: &str) -> Vec<u64> {
         if subject.starts_with("arn:") {
-            return Vec::from_iter(self.first_to_return(subject).map(|call| call.id));
+            let Some(first) = self.first_to_return(subject) else {
+                return Vec::new();
+            };
+            let has_token = input(first).get("ClientToken").is_some();
+            let is_attempt = |call: &Call| {
+                has_token && call.op == first.op && call.input.get() == first.input.get()
+            };
+            let attempts = self
+                .calls
+                .range(..first.id)
+                .filter(|(_, call)| is_attempt(call));
+            return attempts.map(|(id, _)| *id).chain([first.id]).collect();
         }
         self.changes_of(subject).map(|call| call.id).collect()
     }
