@@ -295,10 +295,8 @@ const fn warns(
 
 /// The value of `explore --focus`, or the one that another option implies.
 fn explored(given: &Given) -> Option<&str> {
-    let is_against_service = given.value("against").is_some_and(|it| it != MODEL);
     given
         .value("focus")
-        .or(is_against_service.then_some("items"))
         .or(given.has("choices faults persistent").then_some("recovery"))
 }
 

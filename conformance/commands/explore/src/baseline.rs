@@ -7,6 +7,8 @@
 //! 3. Each difference becomes an entry of the report (`findings`).
 //! 4. The confirmed ones, the *regressions*, are shrunk and saved (`shrink`).
 //!
+//! `services` uses the same steps in both directions, to compare two services of which neither is the baseline.
+//!
 //! The run is inconclusive if only one build leaves a program without a verdict, or if nothing was compared.
 
 mod accept;
@@ -14,6 +16,8 @@ mod build;
 mod compare;
 mod findings;
 mod repeat;
+mod service_difference;
+mod services;
 mod shrink;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,13 +28,16 @@ use lookback_cases::finding::Tier;
 use lookback_cases::run::CaseResult;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::CommandError;
-use lookback_engine::baseline::{Driver, Listing, Logs, LossRecords, Repeater as _, Rules};
+use lookback_engine::baseline::{
+    Driver, Listing, Logs, LossRecords, Repeater as _, Rules, RunPair, Suspects,
+};
 use lookback_gate::baseline::{BaselineStanding, Entry};
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
 use lookback_reporting::losses::Losses;
 
 use crate::judge::recovery::RecoverySummary;
+use crate::judge::services::Service;
 use crate::run::lock;
 use crate::settings::{CampaignControl, ItemSettings};
 pub use build::Build;
@@ -42,10 +49,15 @@ pub use shrink::Saved;
 pub struct Builds<'a> {
     pub(crate) change: &'a Build,
     baseline: &'a Build,
-    plan: &'a ItemSettings,
-    control: &'a CampaignControl,
+    pub(crate) plan: &'a ItemSettings,
+    pub(crate) control: &'a CampaignControl,
     driver: Driver<'static, SampleResult>,
     state: Mutex<State>,
+    /// If two services are compared: the one that takes the place of the change.
+    service: Option<Service>,
+    /// The same comparison with the services exchanged. It runs no search, and gets each pair from this one.
+    reverse: Option<Box<Self>>,
+    is_reverse: bool,
 }
 
 #[derive(Default)]
@@ -56,6 +68,8 @@ struct State {
     search_start: usize,
     /// The entries of the report so far, one for each standing, tier and title.
     entries: BTreeMap<(BaselineStanding, Tier, String), Entry>,
+    /// Takes the place of the entries of differences if two services are compared.
+    tally: services::Tally,
     /// How many recoveries were judged on both builds.
     compared_recoveries: u64,
     /// How many calls of item programs were judged on both builds.
@@ -128,6 +142,26 @@ impl<'a> Builds<'a> {
             control,
             driver: Driver::new(rules),
             state: Mutex::default(),
+            service: None,
+            reverse: None,
+            is_reverse: false,
+        }
+    }
+
+    /// This comparison, and then its reverse if it has one.
+    fn directions(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(self.reverse.as_deref())
+    }
+
+    fn has_regression(&self) -> bool {
+        self.directions().any(|it| it.driver.has_regression())
+    }
+
+    /// A result in the form in which it is compared.
+    fn comparable(&self, result: SampleResult) -> SampleResult {
+        match self.service {
+            Some(_) => result.by_symptoms(),
+            None => result,
         }
     }
 
@@ -139,7 +173,7 @@ impl<'a> Builds<'a> {
     pub(crate) fn must_stop_search(&self) -> bool {
         self.is_interrupted()
             || self.has_given_up()
-            || (!self.plan.keeps_going && self.driver.has_regression())
+            || (!self.plan.keeps_going && self.has_regression())
     }
 
     /// Whether the time limit has cut short some work on either build.
@@ -160,13 +194,20 @@ impl<'a> Builds<'a> {
 
     /// Waits while the search is paused, and returns whether a program may start.
     pub(crate) async fn may_search(&self) -> bool {
-        self.driver.until_search_may_go_on().await;
+        for direction in self.directions() {
+            direction.driver.until_search_may_go_on().await;
+        }
         !self.must_stop_search()
     }
 
     /// What is being repeated, for a progress display.
     pub(crate) fn progress(&self) -> Option<String> {
-        self.driver.progress()
+        let progress = self.directions().find_map(|it| it.driver.progress());
+        // The driver speaks of a change and its baseline.
+        match self.service {
+            Some(_) => progress.map(|_| "repeating what differs".to_owned()),
+            None => progress,
+        }
     }
 
     /// Runs `search`, which compares the builds, and concurrently reruns the suspects that it finds until each is decided.
@@ -178,13 +219,25 @@ impl<'a> Builds<'a> {
         search: impl Future<Output = Result<T, CommandError>>,
     ) -> Result<T, CommandError> {
         // There is one search for recovery programs and one for item programs. A rerun of the second leaves out the first.
-        let sample_count = self.state().recipes.len();
-        self.state().search_start = sample_count;
-        self.driver.decide_beside(self, search).await
+        for direction in self.directions() {
+            let state = &mut direction.state();
+            state.search_start = state.recipes.len();
+        }
+        let search = async {
+            match self.reverse.as_deref() {
+                Some(reverse) => Box::pin(reverse.driver.decide_beside(reverse, search)).await,
+                None => search.await,
+            }
+        };
+        self.driver.decide_beside(self, Box::pin(search)).await
     }
 
     /// Stops the builds unless there is a regression to shrink, and finds out whether the incidents of the change are chance.
     pub(crate) async fn decide_incidents(&self, logs: Logs<'_>) -> Result<(), CommandError> {
+        if let Some(reverse) = self.reverse.as_deref() {
+            let logs = services::exchanged(logs);
+            reverse.driver.decide_incidents(reverse, logs).await?;
+        }
         self.driver.decide_incidents(self, logs).await
     }
 
@@ -222,10 +275,7 @@ impl<'a> Builds<'a> {
     /// The entries of the comparison report. Each has a [`BaselineStanding`], such as `Worse` for a regression. `has_recovery` says whether any
     /// recovery program has run, and `has_items` whether the user has asked for item programs.
     pub async fn entries(&self, has_recovery: bool, has_items: bool) -> Vec<Entry> {
-        let mut clock_errors = Vec::new();
-        for build in [self.change, self.baseline] {
-            clock_errors.extend(build.explorer.clock_error().await);
-        }
+        let clock_errors = self.clock_errors().await;
         self.report_tried_samples();
         let mut entries = self.state().informative_entries();
         if !clock_errors.is_empty() {
@@ -239,6 +289,14 @@ impl<'a> Builds<'a> {
             entries.push(Entry::new(BaselineStanding::Undecided, why));
         }
         entries
+    }
+
+    async fn clock_errors(&self) -> Vec<String> {
+        let mut errors = Vec::new();
+        for build in [self.change, self.baseline] {
+            errors.extend(build.explorer.clock_error().await);
+        }
+        errors
     }
 
     /// The losses of the change, with their excuses. Those that none of the `entries` stands for get one.
@@ -261,9 +319,17 @@ impl<'a> Builds<'a> {
     fn report_tried_samples(&self) {
         let suspects = self.driver.suspects();
         for first in suspects.samples().filter_map(<[_]>::first) {
-            for (tier, entry) in findings::entries_of(&suspects, first) {
-                self.state().add(tier, entry);
-            }
+            self.report_sample(&suspects, first);
+        }
+    }
+
+    /// Adds the differences in the sample of this `first` pair to the report.
+    fn report_sample(&self, suspects: &Suspects<'_, SampleResult>, first: &RunPair<SampleResult>) {
+        if let Some(service) = self.service {
+            return self.tally_sample(service, suspects, first);
+        }
+        for (tier, entry) in findings::entries_of(suspects, first) {
+            self.state().add(tier, entry);
         }
     }
 
@@ -276,7 +342,7 @@ impl<'a> Builds<'a> {
             return Some(GIVEN_UP);
         }
         // A regression is a result, however little was compared.
-        if self.driver.has_regression() {
+        if self.has_regression() {
             return None;
         }
         let state = self.state();

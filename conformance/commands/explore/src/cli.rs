@@ -2,8 +2,9 @@
 //! programs* read and write items; *recovery programs* back up, restore, export and import tables.
 //!
 //! [`run`] reads the files that the options name into a `Session`. The submodules add the methods that do the work: `search` for one
-//! service, `baseline` for two builds of it, and `aws` for DynamoDB itself.
+//! service, `baseline` for two builds of it, `against` for two services, and `aws` for DynamoDB itself.
 
+mod against;
 pub mod args;
 mod aws;
 mod baseline;
@@ -26,7 +27,7 @@ use futures::FutureExt as _;
 use lookback_account::names::now_ms;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Source;
-use lookback_command::{CommandError, print};
+use lookback_command::{CommandError, columns, print};
 use lookback_gate::causes::{self, Gate};
 use lookback_reporting::incidents::IncidentLog;
 
@@ -120,7 +121,7 @@ struct ExploreCommand<'a> {
     table_of_paths: RenderPaths,
     /// The crashes of the service, and its work that never ends. If two builds are compared, this is the log of the changed build.
     incidents: IncidentLog,
-    /// The same for the baseline build. It stays empty if there is none.
+    /// The same for the baseline build, or for the service of `--against`. It stays empty if there is none.
     baseline_incidents: IncidentLog,
     /// Set once the results have been reported. After that, an error must not replace them with the report of an early end.
     has_report: AtomicBool,
@@ -141,6 +142,11 @@ impl ExploreCommand<'_> {
     fn classify_again(&mut self, path: &Path, matchers: &Matchers) -> Result<u8, CommandError> {
         let mut run = Exploration::read(path)?;
         lookback_command::accept_options();
+        if let Some(comparison) = &run.against_service {
+            print(&comparison.opening(columns(), self.args.verbose));
+            self.conclude_comparison(&run)?;
+            return Ok(run.exit_status());
+        }
         run.classify(matchers);
         // Nothing runs, so nothing is saved, and no AWS account is in use.
         let saver = None;
@@ -189,6 +195,9 @@ impl ExploreCommand<'_> {
         }
         if args.has_baseline() {
             return Box::pin(self.explore_against_baseline(inputs)).await;
+        }
+        if args.has_other_service() {
+            return Box::pin(self.explore_against_service(inputs)).await;
         }
         let target = OpenedService::open(
             args.start_cmd.as_deref(),

@@ -11,3 +11,4 @@ pub mod exploration;
 pub mod items;
 pub mod recovery;
 pub mod sdk;
+pub mod services;

@@ -28,7 +28,7 @@ pub mod save;
 // Turns the results into text, JSON and JUnit.
 pub mod report;
 
-// Compares two builds of the service, and decides what has got worse.
+// Compares two builds of the service, and decides what has got worse; or two services, and where they differ.
 pub mod baseline;
 
 // The loops over many programs.

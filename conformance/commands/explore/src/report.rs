@@ -10,6 +10,7 @@ pub mod corpus;
 mod excused;
 mod exploration;
 mod recovery;
+mod services;
 mod stories;
 pub mod table;
 
@@ -20,6 +21,7 @@ use lookback_command::counted;
 use crate::judge::items::coverage::CallCounts;
 use crate::judge::items::known::KnownCauses;
 pub use crate::judge::items::results::{CauseReport, ItemReport, ItemRunInfo, VERSION};
+pub(crate) use exploration::deciders;
 
 /// The lower bound on the duration when the rate of steps is computed, to avoid dividing by zero.
 const DURATION_S_MIN: f64 = 1e-9;

@@ -20,6 +20,9 @@ use lookback_traffic::program;
 use lookback_traffic::program::tree::ValueTree as _;
 use serde::{Deserialize, Serialize};
 
+/// The endpoint name that selects the in-process model.
+pub const MODEL: &str = "model";
+
 /// The settings of the recovery programs of a run. The defaults are those of the command line.
 #[derive(Clone, Debug)]
 #[non_exhaustive]

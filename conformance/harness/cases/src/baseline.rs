@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::case::Case;
-use crate::finding::{Finding, Findings, Kind, Tier, WrongPart};
+use crate::finding::{Finding, Findings, Got, Kind, Place, Tier, WrongPart, checksum};
 pub use crate::verdict::trail::CheckId;
 use crate::verdict::trail::{CheckSubject, RunEnding};
 use crate::verdict::{CaseResult, SeenLoss, Verdict};
@@ -42,6 +42,28 @@ impl RunDefect {
     /// The canonical key of its item, if it is about one.
     pub fn key(&self) -> Option<&String> {
         self.part()?.key.as_ref()
+    }
+
+    /// What came in place of the right result, without whatever differs between two services that behave alike, such as names, times
+    /// and the order of a set.
+    pub fn symptom(&self) -> String {
+        if let Some(of_value) = self.part().and_then(|it| it.found_checksum.clone()) {
+            return of_value;
+        }
+        let got = self.part().map_or(&self.finding.got, |it| &it.got);
+        let of_text = |text: &str| checksum(self.finding.pointer().unwrap_or_default(), "", text);
+        match got {
+            Got::Value(shown) => of_text(&shown.json),
+            Got::Phrase(text) => of_text(text),
+            Got::Reply(reply) if self.finding.place == Place::Message => {
+                of_text(reply.message.as_deref().unwrap_or_default())
+            }
+            Got::Reply(reply) => format!("{} {:?}", reply.status, reply.error),
+            Got::Words(_) => String::new(),
+            // Only the crash of a started service can be seen.
+            Got::NoResponse { .. } => "no response".to_owned(),
+            other => format!("{other:?}"),
+        }
     }
 
     /// The finding, with this defect as its example.

@@ -119,6 +119,8 @@ pub struct WrongPart {
     pub damage: Damage,
     pub wanted: Wanted,
     pub got: Got,
+    /// The [`checksum`] of the item or the attribute that came, because `got` may only describe it.
+    pub found_checksum: Option<String>,
 }
 
 /// The largest count of missing items that expectations record exactly. Larger counts can depend on timing, as when a table is

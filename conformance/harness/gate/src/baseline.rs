@@ -161,6 +161,9 @@ pub struct Comparison {
     /// Whether the command does not look for what got better.
     #[serde(skip)]
     pub is_one_sided: bool,
+    /// What says which results are right, if the report has to tell that.
+    #[serde(skip)]
+    pub decided_by: Option<String>,
     /// Whether the terminal tells the notes in full, and lists every other entry.
     #[serde(skip)]
     pub is_verbose: bool,

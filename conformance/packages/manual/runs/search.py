@@ -61,6 +61,15 @@ def item_programs(shell: Shell, explore: Part) -> None:
     shell.run(explore, 1, "FAIL  ", options="--steps 100")
 
 
+@example("exploration", "--against")
+def two_services(shell: Shell, explore: Part) -> None:
+    """The first service is the reference server, and the second is moto. Without long waits, the programs compare backups."""
+    shell.serve()
+    shell.hold(start_moto(shell), 5001)
+    options = "--seed 7 --steps 10 --small-data --max-wait 2 --shrink 0"
+    shell.run(explore, 1, "DIFFERS  only ", "decided by", options=options)
+
+
 @example("ci", "explored.json")
 def known_failures(shell: Shell, explore: Part, soak: Part) -> None:
     """Both services are correct. CI runs each command without its last option."""

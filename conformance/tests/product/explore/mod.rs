@@ -1,5 +1,6 @@
 //! `lookback explore`.
 
+mod against;
 #[cfg(unix)]
 mod baseline;
 mod drafts;

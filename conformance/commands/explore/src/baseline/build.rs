@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use lookback_cases::baseline::{self, CheckResults, CheckedRun};
+use lookback_cases::finding::checksum;
 use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 use lookback_command::CommandError;
@@ -106,6 +107,22 @@ pub(super) enum Defect {
     OfItems(Box<DifferingPart>),
 }
 
+impl Defect {
+    /// What came in place of the right result. Services that behave alike have the same symptom.
+    fn symptom(&self) -> String {
+        let part = match self {
+            Self::OfCase(defect) => return defect.symptom(),
+            Self::OfItems(part) => part,
+        };
+        let (kind, found) = (part.difference.cause.kind, &part.difference.found);
+        match (kind, &part.rejection) {
+            (DifferenceKind::Body | DifferenceKind::Message, _) => checksum("", "", found),
+            (_, Some(rejection)) => rejection.error.clone(),
+            (_, None) => format!("{kind:?}"),
+        }
+    }
+}
+
 /// The result of a sample on one build.
 #[derive(Clone)]
 pub(super) struct SampleResult {
@@ -136,6 +153,14 @@ impl SampleResult {
                 .map(|it| Defect::OfItems(Box::new(it.clone()))),
             case: None,
             why_unjudged: result.timed_out.clone().or(of_call),
+        }
+    }
+
+    /// The same result, in which one wrong value in a place is another defect than a different one.
+    pub fn by_symptoms(self) -> Self {
+        Self {
+            results: self.results.by_symptoms(Defect::symptom),
+            ..self
         }
     }
 

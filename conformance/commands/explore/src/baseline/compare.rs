@@ -15,7 +15,7 @@ use lookback_engine::baseline::{RunPair, SampleRun as _};
 
 use super::Builds;
 use super::build::{Sample, SampleResult};
-use super::findings::{count_of_common_checks, entries_of};
+use super::findings::count_of_common_checks;
 use super::repeat::{Draw, Recipe};
 use crate::judge::items::execute::ProgramResult;
 use crate::judge::items::results::CampaignResult;
@@ -170,7 +170,16 @@ impl Builds<'_> {
     }
 
     /// Runs the samples on the baseline, and records how the builds differ.
-    async fn compare(&self, half_runs: Vec<HalfRun>) -> Result<(), CommandError> {
+    async fn compare(&self, mut half_runs: Vec<HalfRun>) -> Result<(), CommandError> {
+        // Of two services, the second may have a clock that moves although the first has none. That is no difference between them.
+        if self.service.is_some() {
+            let needs_clock = Some(Prerequisite::MovableClock.reason());
+            half_runs.retain(|it| {
+                it.on_change
+                    .case_result()
+                    .is_none_or(|it| it.reason != needs_clock)
+            });
+        }
         let mut running = Vec::new();
         for half_run in &half_runs {
             running.push(
@@ -183,13 +192,24 @@ impl Builds<'_> {
         for (half_run, on_baseline) in half_runs.into_iter().zip(baseline_runs) {
             let pair = RunPair {
                 sample: self.keep_recipe(&half_run),
-                baseline: on_baseline,
-                change: half_run.on_change,
+                baseline: self.comparable(on_baseline),
+                change: self.comparable(half_run.on_change),
             };
+            let reversed = self.reverse.as_deref().map(|reverse| {
+                let pair = RunPair {
+                    sample: pair.sample.clone(),
+                    baseline: pair.change.clone(),
+                    change: pair.baseline.clone(),
+                };
+                (reverse, pair)
+            });
             self.count_compared(&pair, &half_run.sample);
             // Before blaming the change, check that the reference model passes the generated program.
             if let Sample::Recovery { program, .. } = &half_run.sample
-                && self.may_be_worse(&pair)
+                && (self.may_be_worse(&pair)
+                    || reversed
+                        .iter()
+                        .any(|(reverse, it)| reverse.may_be_worse(it)))
                 && let Some(why) = model_failure(program, Default::default()).await
             {
                 let title =
@@ -198,22 +218,26 @@ impl Builds<'_> {
                 continue;
             }
             self.add(pair);
+            if let Some((reverse, pair)) = reversed {
+                reverse.add(pair);
+            }
         }
         Ok(())
     }
 
     /// Returns the id of the sample. Every recipe is kept, because a later suspect may need a rerun of the whole search.
     fn keep_recipe(&self, half_run: &HalfRun) -> String {
-        let recipes = &mut self.state().recipes;
         let id = match &half_run.sample {
             Sample::Saved(case) => case.id.clone(),
-            _ => format!("program {:09}", recipes.len()),
+            _ => format!("program {:09}", self.state().recipes.len()),
         };
-        recipes.push(Recipe {
-            id: id.clone(),
-            draw: Arc::clone(&half_run.draw),
-            wait_s_max: half_run.wait_s_max,
-        });
+        for direction in self.directions() {
+            direction.state().recipes.push(Recipe {
+                id: id.clone(),
+                draw: Arc::clone(&half_run.draw),
+                wait_s_max: half_run.wait_s_max,
+            });
+        }
         id
     }
 
@@ -241,9 +265,7 @@ impl Builds<'_> {
             return;
         }
         if let Some(first) = suspects.pairs_of(&id).first() {
-            for (tier, entry) in entries_of(&suspects, first) {
-                self.state().add(tier, entry);
-            }
+            self.report_sample(&suspects, first);
         }
         suspects.forget(&id);
     }

@@ -121,7 +121,7 @@ impl Discrepancy {
         discrepancy
     }
 
-    fn of_defect(defect: &Defect) -> Self {
+    pub fn of_defect(defect: &Defect) -> Self {
         match defect {
             Defect::OfCase(defect) => Self::of_case(defect),
             Defect::OfItems(part) => Self::of_items(part),
@@ -204,10 +204,7 @@ pub(super) fn does_harm(sighting: &Sighting<'_, SampleResult>, defect: &Defect) 
     match defect {
         Defect::OfCase(_) if is_saved(sighting.wrong, sighting.sample) => true,
         Defect::OfCase(defect) => {
-            let rule = rule_of_finding(&defect.finding, &[]);
-            let clause = rule.and_then(knowledge::clause);
-            let strength = clause.map_or(Strength::Documented, |it| it.strength);
-            let weight = Weight::of(&[&defect.finding], rule.unwrap_or_default(), strength);
+            let (rule, weight) = rule_and_weight(defect);
             defect.does_harm(rule, weight)
         }
         Defect::OfItems(part) => {
@@ -221,6 +218,35 @@ pub(super) fn does_harm(sighting: &Sighting<'_, SampleResult>, defect: &Defect) 
             is_of_harmful_kind && cause.weight(request).is_firm()
         }
     }
+}
+
+fn rule_and_weight(defect: &baseline::RunDefect) -> (Option<&str>, Weight) {
+    let rule = rule_of_finding(&defect.finding, &[]);
+    let clause = rule.and_then(knowledge::clause);
+    let strength = clause.map_or(Strength::Documented, |it| it.strength);
+    let weight = Weight::of(&[&defect.finding], rule.unwrap_or_default(), strength);
+    (rule, weight)
+}
+
+/// Whether the evidence shows that no correct service has this defect.
+pub(super) fn is_firm(defect: &Defect) -> bool {
+    match defect {
+        Defect::OfCase(defect) => rule_and_weight(defect).1.is_firm(),
+        Defect::OfItems(part) => {
+            let DifferingStep { cause, request, .. } = &part.difference;
+            cause.kind == DifferenceKind::Unanswered || cause.weight(request).is_firm()
+        }
+    }
+}
+
+/// For each check, the headline of a firm defect that both runs have, in `tier` or a more severe one.
+pub(super) fn headlines_in_common(pair: &RunPair<SampleResult>, tier: Tier) -> Vec<String> {
+    let checks = pair.change.results.checks.iter();
+    let defects = checks.filter_map(|(id, own)| {
+        let other = pair.baseline.results.checks.get(id)?;
+        own.in_common(other, tier).find(|it| is_firm(it))
+    });
+    Vec::from_iter(defects.map(|it| Discrepancy::of_defect(it).headline))
 }
 
 /// Only a saved case has the same id in the runner as in the comparison.

@@ -82,7 +82,12 @@ impl Builds<'_> {
         let runs = recipes.iter().map(|it| builds.run(it));
         let mut pairs = futures::stream::iter(runs).buffered(builds.change.jobs());
         while let Some(pair) = pairs.next().await {
-            on_pair(pair?);
+            let pair = pair?;
+            on_pair(RunPair {
+                sample: pair.sample,
+                baseline: self.comparable(pair.baseline),
+                change: self.comparable(pair.change),
+            });
         }
         // A turn that the time limit has cut short would wrongly count as evidence that the suspects are chance.
         Ok(!self.has_given_up() && !builds.has_clock_error().await)
@@ -139,8 +144,8 @@ impl Repeater<SampleResult> for Builds<'_> {
     async fn stop(&self) {
         for build in [self.change, self.baseline] {
             let pool = &build.explorer.pool;
-            // A regression fails the run anyway, and shrinking it needs both builds.
-            if self.driver.has_regression() {
+            // A regression fails the run anyway, and shrinking it needs both builds. The reverse direction leaves that decision to the other.
+            if self.has_regression() || self.is_reverse {
                 pool.look_for_crashes().await;
             } else {
                 pool.stop_all().await;

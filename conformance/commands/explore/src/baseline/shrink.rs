@@ -24,6 +24,7 @@ use super::build::{Sample, SampleResult};
 use super::findings::Discrepancy;
 use crate::judge::items::ServicePair;
 use crate::judge::recovery::FailureGroup;
+use crate::judge::services::{Service, ServiceDifference};
 use crate::save::{FailingProgram, SaveOptions, ShrinkProgress, clauses, internal_error};
 use crate::shrink::ShrunkItemProgram;
 use crate::shrink::assertion::Gaps;
@@ -61,7 +62,7 @@ impl Builds<'_> {
         command: &str,
         progress: &ShrinkProgress,
     ) -> Result<Vec<Saved>, CommandError> {
-        let regressions = self.regressions(options.findings_max);
+        let regressions = self.regressions(options.findings_max, |_| true);
         let shrinks = regressions
             .iter()
             .map(|it| self.save_one(it, source, options, command, progress));
@@ -69,9 +70,36 @@ impl Builds<'_> {
         saved.into_iter().filter_map(Result::transpose).collect()
     }
 
-    /// One regression for each title, the most severe first. Those that show only when the whole search is repeated are left out, because
+    /// Like [`Self::save`], for the first of the `differences` between two services. Each case comes with the service that fails it.
+    pub(crate) async fn save_differences(
+        &self,
+        differences: &[ServiceDifference],
+        source: &Source,
+        options: &SaveOptions,
+        command: &str,
+        progress: &ShrinkProgress,
+    ) -> Result<Vec<(Service, Saved)>, CommandError> {
+        let regressions = differences.iter().filter_map(|difference| {
+            let service = difference.seen_on;
+            let direction = self.directions().find(|it| it.service == Some(service))?;
+            let mut regressions = direction.regressions(1, |title| title == difference.cause);
+            Some((service, direction, regressions.pop()?))
+        });
+        let mut seen = BTreeSet::new();
+        let shrinks = regressions
+            .filter(|(service, _, it)| seen.insert((*service, it.discrepancy.title.clone())))
+            .take(options.findings_max)
+            .map(|(service, direction, regression)| async move {
+                let saving = direction.save_one(&regression, source, options, command, progress);
+                Ok(saving.await?.map(|saved| (service, saved)))
+            });
+        let saved = futures::future::join_all(shrinks).await;
+        saved.into_iter().filter_map(Result::transpose).collect()
+    }
+
+    /// One regression for each title that `is_wanted`, the most severe first. Those that show only when the whole search is repeated are left out, because
     /// their program alone does not fail.
-    fn regressions(&self, count_max: usize) -> Vec<Regression> {
+    fn regressions(&self, count_max: usize, is_wanted: impl Fn(&str) -> bool) -> Vec<Regression> {
         let suspects = self.driver.suspects();
         let mut worse = suspects.sightings();
         worse.retain(|it| it.standing == BaselineStanding::Worse);
@@ -82,6 +110,7 @@ impl Builds<'_> {
         for sighting in &worse {
             if regressions.len() < count_max
                 && let Some(discrepancy) = Discrepancy::of(sighting)
+                && is_wanted(&discrepancy.title)
                 && titles.insert(discrepancy.title.clone())
                 && let Some(sample) = self.sample(sighting.sample, sighting.last_step())
             {
@@ -147,7 +176,7 @@ impl Builds<'_> {
     async fn run_on_both(&self, candidate: Program, regression: &Regression) -> Option<CaseResult> {
         let last_step = candidate.steps.len().checked_sub(1);
         let sample = Sample::saved(candidate);
-        let on_change = self.change.run(&sample).await.ok()?;
+        let on_change = self.comparable(self.change.run(&sample).await.ok()?);
         let mut is_worse = false;
         // Every defect is a difference from a run that has no results.
         let has_defect = !on_change
@@ -155,7 +184,7 @@ impl Builds<'_> {
             .differences(&CheckResults::default(), ANY_TIER)
             .is_empty();
         if has_defect {
-            let on_baseline = self.baseline.run(&sample).await.ok()?;
+            let on_baseline = self.comparable(self.baseline.run(&sample).await.ok()?);
             is_worse = is_worse_at(last_step, &on_change, &on_baseline, regression);
         }
         let mut result = on_change.into_case_result()?;

@@ -3,7 +3,7 @@
 //! The module `meaning` derives the settings of a run from the options, and `commands` turns them back into command lines for reports.
 //!
 //! Some words of the help: *recovery programs* are random sequences around backups, restores, exports and imports. *Item programs* are
-//! random reads and writes, whose responses are compared with those of `--against`. A *cause* is a class of differences with the same
+//! random reads and writes, whose responses are compared with those of the model. A *cause* is a class of differences with the same
 //! symptom. A *baseline* is another build of the service, usually that of the main branch, with which a change is compared.
 
 mod commands;
@@ -20,6 +20,9 @@ use lookback_service::aws::args::{AwsArgs, BudgetArgs};
 use lookback_service::baseline::{BaselineArgs, BuildNames};
 use lookback_service::connection::At;
 use lookback_service::values::start_command;
+
+use crate::judge::services::Service;
+pub use crate::settings::MODEL;
 
 /// The text after the short help.
 pub const EXAMPLES: &str = "\
@@ -59,9 +62,6 @@ A new difference is shrunk and saved as a case (docs/exploration.md).
 
 Exit status: 0 no new difference, 1 a new difference, 2 the run could not be made, 3 not everything was \
 compared, 130 interrupted.";
-
-/// The endpoint name that selects the in-process model.
-pub const MODEL: &str = "model";
 
 /// Which programs run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -112,7 +112,7 @@ pub struct ExploreArgs {
     pub aws: AwsArgs,
     #[command(flatten)]
     pub budget: BudgetArgs,
-    /// Which programs run [default: all; items with --against URL; recovery with --choices, --faults or --persistent]
+    /// Which programs run [default: all; recovery with --choices, --faults or --persistent]
     #[arg(long, value_enum)]
     pub focus: Option<Focus>,
     /// Replay the cases in this folder first, and save new findings there
@@ -133,7 +133,10 @@ pub struct ExploreArgs {
     /// With --persistent: never kill the service, because it saves its data when it gets SIGTERM
     #[arg(long, requires = "persistent", help_heading = RECOVERY_HEADING)]
     pub(crate) clean_stops: bool,
-    /// The service that gives the expected responses: a URL, or model
+    /// Run the programs on this service too, and report where the two differ: a URL, or model for no second service
+    ///
+    /// Either service may be the wrong one. Each difference says which, and what has decided that: the model, the live table or the
+    /// other service. What both get wrong alike is listed, and fails nothing.
     #[arg(long, value_name = "URL", default_value = "model", value_parser = url_or_model)]
     pub against: String,
     /// The seed of the programs [default: that of --expectations, else the time]
@@ -166,7 +169,7 @@ pub struct ExploreArgs {
     /// `excused` has the differences from the model that fail only with --strict, by their reasons.
     /// There are no totals: the counts at the top level are those of item programs, whose differences are under `differences`
     /// and `causes`. Those of recovery programs and saved cases are under `findings`. With a baseline, `against_baseline` has
-    /// the comparison, which alone decides the outcome.
+    /// the comparison, which alone decides the outcome. With --against URL, `against_service` has it.
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
     /// Run part K of N of the programs, with K from 0; needs --seed
@@ -223,7 +226,7 @@ pub struct ExploreArgs {
     /// How the explored model or reference server decides what the documentation leaves open
     #[arg(long, value_enum, help_heading = RECOVERY_HEADING)]
     pub choices: Option<ChoiceMode>,
-    /// Shrink at most N causes [default: 8 with --regressions; else 3 with --minutes, faults or a baseline, 0 with --keep-going, or 1]
+    /// Shrink at most N causes [default: 8 with --regressions; else 3 with --minutes, faults, a baseline or --against URL, 0 with --keep-going, or 1]
     ///
     /// Without this option, only one cause is shrunk for each kind of backup, restore or export. --regressions saves the
     /// other failures as cases, and later runs shrink them; with 0, it writes their tests as they are. Without --minutes, all
@@ -269,6 +272,24 @@ impl ExploreArgs {
     /// Whether the service is compared with another build of itself.
     pub(in crate::cli) fn has_baseline(&self) -> bool {
         self.baseline.name().is_some()
+    }
+
+    /// Whether the service is compared with the one at `--against`.
+    pub(in crate::cli) fn has_other_service(&self) -> bool {
+        self.against != MODEL
+    }
+
+    /// The options with which `service` alone would be explored.
+    pub(in crate::cli) fn of_service(&self, service: Service) -> Self {
+        let mut args = self.clone();
+        if service == Service::Against {
+            args.start_cmd = None;
+            args.at.endpoint = Some(self.against.clone());
+            args.at.clock_url = None;
+            args.at.s3_endpoint = None;
+            args.at.forget_environment_keys();
+        }
+        args
     }
 
     /// The endpoint, unless it names the in-process model.

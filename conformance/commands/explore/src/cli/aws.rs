@@ -80,12 +80,8 @@ impl ExploreCommand<'_> {
         estimate: &Estimate,
     ) -> Result<(), CommandError> {
         let args = self.args;
-        // Item programs compare two services. The second is another model, whose calls are free.
-        let at = At {
-            endpoint: Some(MODEL.to_owned()),
-            ..At::default()
-        };
-        let reference = OpenedService::reference(at, &metered.prefix).await?;
+        // Item programs are compared with another model, whose calls are free.
+        let reference = OpenedService::model(&At::default(), &metered.prefix).await?;
         let (_, matchers) = corpus::load(&self.corpus_source, args.target.as_deref())?;
         let (pair, mut plan) = self.plan_item_programs(metered, &reference, matchers, seed)?;
         plan.keeps_going = true;

@@ -2,7 +2,7 @@
 //!
 //! The *change* is the build under test, and the *baseline* is the build that it must not be worse than. Both run the saved cases and two
 //! kinds of random program. A *recovery program* tests backups, restores, exports and imports. An *item program* sends item and table
-//! requests, and takes its expected responses from a third service, the *reference*.
+//! requests, and takes its expected responses from the model, the *reference*.
 
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -20,7 +20,7 @@ use lookback_reporting::story::{Severity, Story};
 use lookback_service::baseline::{creates_no_table, of_baseline};
 use lookback_service::owned::supervise;
 
-use super::args::Focus;
+use super::args::{ExploreArgs, Focus, MODEL};
 use super::monitor::{Monitor, recovery_progress};
 use super::services::OpenedService;
 use super::{ExploreCommand, Inputs};
@@ -29,7 +29,7 @@ use crate::judge::exploration::Exploration;
 use crate::judge::items::ServicePair;
 use crate::judge::items::results::CampaignResult;
 use crate::judge::recovery::RecoverySummary;
-use crate::report::{ItemReport, ItemRunInfo};
+use crate::report::{ItemReport, ItemRunInfo, deciders};
 use crate::save::{ShrinkProgress, origin};
 
 pub(super) struct Services {
@@ -40,10 +40,10 @@ pub(super) struct Services {
 }
 
 /// The results of the search on the change: of saved cases and recovery programs, and of item programs.
-struct Searched {
-    recovery: RecoverySummary,
-    items: CampaignResult,
-    items_took_s: f64,
+pub(super) struct Searched {
+    pub recovery: RecoverySummary,
+    pub items: CampaignResult,
+    pub items_took_s: f64,
 }
 
 impl ExploreCommand<'_> {
@@ -53,7 +53,7 @@ impl ExploreCommand<'_> {
         inputs: Inputs,
     ) -> Result<u8, CommandError> {
         let services = self.open_services(inputs.seed).await?;
-        let all = [&services.change, &services.baseline, &services.reference];
+        let all = [&services.change, &services.baseline];
         let owned: Vec<_> = all.iter().filter_map(|it| it.owned.as_ref()).collect();
         for run in &owned {
             run.check_clock().await?;
@@ -105,7 +105,7 @@ impl ExploreCommand<'_> {
                     .to_owned(),
             ));
         }
-        let reference = self.connect_reference(&change).await?;
+        let reference = OpenedService::model(&args.at, &change.prefix).await?;
         Ok(Services {
             change,
             baseline,
@@ -115,7 +115,7 @@ impl ExploreCommand<'_> {
 
     /// Wraps a service as one of the two builds. The build gets a copy of `pair` in which it is the target, so that the item programs of
     /// both builds are compared with the same reference.
-    fn build(
+    pub(super) fn build(
         &self,
         name: &'static str,
         service: &OpenedService,
@@ -128,6 +128,7 @@ impl ExploreCommand<'_> {
         let pair = ServicePair {
             target: service.item_factory(),
             prefix: service.item_prefix(),
+            tears_down: !service.is_in_process(),
             ..pair.clone()
         };
         Ok(Build {
@@ -159,27 +160,13 @@ impl ExploreCommand<'_> {
         let mut monitor = Monitor::new(signals, &control, shared.into(), settings.ends_at);
         let builds = Builds::new(&change, &baseline, args.tier, args.strict, &plan, &control);
 
-        let recovery = self
-            .compare_recovery(&builds, &inputs.saved_cases, &mut monitor)
+        let searched = self
+            .search_both(&builds, &inputs.saved_cases, &mut monitor)
             .await?;
-        let started = Instant::now();
-        let mut items = CampaignResult::default();
-        if args.focus()? != Focus::Recovery {
-            let total = args.shard.share(plan.steps);
-            let search = builds.search_and_confirm(builds.explore_items(args.shard));
-            items = monitor
-                .watch_count("item steps", &control.steps, total, search)
-                .await?;
-        }
         // If nothing could be compared, find out whether the baseline can create a table at all, and fail with that reason if it cannot.
         if let Some(probe) = builds.failed_table_probe().await? {
             return Err(creates_no_table(probe));
         }
-        let searched = Searched {
-            recovery,
-            items,
-            items_took_s: started.elapsed().as_secs_f64(),
-        };
         let mut comparison = self
             .comparison(&builds, &searched, seed, &mut monitor)
             .await?;
@@ -199,6 +186,31 @@ impl ExploreCommand<'_> {
             return Ok(INTERRUPTED);
         }
         Ok(status)
+    }
+
+    /// Runs the saved cases and the programs of the focus on both builds, until each of their differences is decided.
+    pub(super) async fn search_both(
+        &self,
+        builds: &Builds<'_>,
+        saved_cases: &[Case],
+        monitor: &mut Monitor,
+    ) -> Result<Searched, CommandError> {
+        let args = self.args;
+        let recovery = self.compare_recovery(builds, saved_cases, monitor).await?;
+        let started = Instant::now();
+        let mut items = CampaignResult::default();
+        if args.focus()? != Focus::Recovery {
+            let total = args.shard.share(builds.plan.steps);
+            let search = builds.search_and_confirm(builds.explore_items(args.shard));
+            items = monitor
+                .watch_count("item steps", &builds.control.steps, total, search)
+                .await?;
+        }
+        Ok(Searched {
+            recovery,
+            items,
+            items_took_s: started.elapsed().as_secs_f64(),
+        })
     }
 
     /// Shrinks the programs in which the change is worse, and saves them as cases.
@@ -290,6 +302,8 @@ impl ExploreCommand<'_> {
         let comparison = Comparison {
             baseline,
             change,
+            decided_by: deciders(&searched.recovery, searched.items.programs, MODEL)
+                .map(|it| format!("{it}; the baseline for whether a defect counts")),
             is_verbose: args.verbose,
             extent: format!("{} of seed {seed} in {total_s:.0} s", searched.extent()),
             entries,
@@ -316,7 +330,7 @@ impl ExploreCommand<'_> {
         for case in saved {
             print(&format!(
                 "\nsaved: {}",
-                self.story_of_saved(case).text(columns())
+                self.args.story_of_saved(case).text(columns())
             ));
             let is_its_entry = |entry: &&mut Entry| {
                 entry.standing == BaselineStanding::Worse && entry.title == case.title
@@ -329,19 +343,6 @@ impl ExploreCommand<'_> {
         if !saved.is_empty() {
             print(&format!("\nresult         {}\n", comparison.conclusion()));
         }
-    }
-
-    /// How the terminal describes a saved case: its calls if it was shrunk, and the commands that run it.
-    fn story_of_saved(&self, saved: &Saved) -> Story {
-        let mut story = Story::new(Severity::default(), &saved.title);
-        if let Some((shrunk, test_path)) = &saved.test {
-            // No clause is cited: the failure is that the change is worse than the baseline.
-            let clause = None;
-            story = shrunk.story(clause);
-            story.command("test", &self.args.pytest_command(test_path));
-        }
-        story.command("repeat", &self.args.check_command(&saved.path));
-        story
     }
 
     fn add_saved_to_entry(&self, entry: &mut Entry, saved: &Saved) {
@@ -395,9 +396,24 @@ impl ExploreCommand<'_> {
     }
 }
 
+impl ExploreArgs {
+    /// How the terminal describes a saved case: its calls if it was shrunk, and the commands that run it.
+    pub(super) fn story_of_saved(&self, saved: &Saved) -> Story {
+        let mut story = Story::new(Severity::default(), &saved.title);
+        if let Some((shrunk, test_path)) = &saved.test {
+            // No clause is cited: the failure is that the other build does better.
+            let clause = None;
+            story = shrunk.story(clause);
+            story.command("test", &self.pytest_command(test_path));
+        }
+        story.command("repeat", &self.check_command(&saved.path));
+        story
+    }
+}
+
 impl Searched {
     /// Such as "2 saved cases and 40 recovery programs".
-    fn extent(&self) -> String {
+    pub fn extent(&self) -> String {
         let mut parts = Vec::new();
         for (count, noun) in [
             (self.recovery.replayed, "saved case"),

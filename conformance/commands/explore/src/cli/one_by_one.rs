@@ -77,7 +77,7 @@ impl PlannedRun {
         };
         let target =
             OpenedService::open(None, args.at.clone(), &args, seed, &session.incidents).await?;
-        let reference = session.connect_reference(&target).await?;
+        let reference = OpenedService::model(&session.args.at, &target.prefix).await?;
         let (pair, plan) = session.plan_item_programs(&target, &reference, matchers, seed)?;
         let settings = session.recovery_settings(seed, &target)?;
         let control = session.item_control(&settings, &target);

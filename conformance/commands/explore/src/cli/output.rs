@@ -76,7 +76,8 @@ impl ExploreCommand<'_> {
         self.gate_files.set_unseen(self.expectations.unseen(run));
         run.add_to(&mut self.gate_files);
         let has_ended_early = run.exit_status() == EXIT_ERROR || run.items.interrupted;
-        if run.against_baseline.is_none() && !has_ended_early {
+        let is_comparison = run.against_baseline.is_some() || run.against_service.is_some();
+        if !is_comparison && !has_ended_early {
             self.gate_files.set_last_lines(self.last_lines(run));
         }
     }

@@ -1,6 +1,6 @@
 //! `lookback explore` on one service: replays saved cases, runs recovery programs and item programs, reports, and shrinks.
 //!
-//! `cli.rs` and `cli/aws.rs` call this when there is no baseline.
+//! `cli.rs` and `cli/aws.rs` call this when there is neither a baseline nor another service.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -48,19 +48,18 @@ impl ExploreCommand<'_> {
         // The first Ctrl-C reaches the search, which stops in good order. The supervisor acts on the second, and ends everything.
         let signals = listen()?;
         let supervisor_signals = listen()?;
-        let reference = self.connect_reference(&target).await?;
+        let reference = OpenedService::model(&self.args.at, &target.prefix).await?;
         // A service has `owned` if it outlives the run. That records what the run creates there, for `supervise` to delete at the end.
-        let owned: Vec<_> = target.owned.iter().chain(&reference.owned).collect();
+        let owned: Vec<_> = target.owned.iter().collect();
         if let Some(run) = &target.owned {
             run.check_clock().await?;
         }
         let work = async {
-            // The first three branches complete only if the run cannot go on, and then cancel the exploration.
+            // The first two branches complete only if the run cannot go on, and then cancel the exploration.
             tokio::select! {
                 biased;
                 () = target.until_credentials_expire() => Ok(EXIT_ERROR),
                 problem = target.until_no_table_is_created() => Err(CommandError(problem)),
-                problem = reference.until_no_table_is_created() => Err(CommandError(problem)),
                 status = self.explore_service(&target, &reference, inputs, signals) => status,
             }
         };

@@ -84,8 +84,14 @@ impl OpenedService {
         Ok(service)
     }
 
-    /// The service that item programs are compared with.
-    pub async fn reference(at: At, prefix: &str) -> Result<Self, CommandError> {
+    /// The model, with which item programs are compared. It has the account and the region of `at`.
+    pub async fn model(at: &At, prefix: &str) -> Result<Self, CommandError> {
+        let at = At {
+            endpoint: Some(MODEL.to_owned()),
+            clock_url: None,
+            s3_endpoint: None,
+            ..at.clone()
+        };
         let aws = AwsArgs::default();
         let connection = Connection {
             aws: &aws,

@@ -1,14 +1,13 @@
 //! Makes the settings of a run from its options, from what its services can do, and from its `--expectations`, the file of known
 //! failures. Runs with and without a baseline both use this.
 //!
-//! The *target* is the service under test. Item programs compare its responses with those of a *reference* service.
+//! The *target* is the service under test. Item programs compare its responses with those of the model, their *reference*.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_command::CommandError;
 use lookback_launch::started::Monotonic;
-use lookback_service::connection::At;
 use lookback_traffic::program::Programs;
 
 use super::ExploreCommand;
@@ -23,20 +22,6 @@ use crate::settings::{CampaignControl, ItemSettings, Settings};
 const ITEM_JOBS: usize = 8;
 
 impl ExploreCommand<'_> {
-    /// Connects to the reference service, which `--against` names. It shares the target's other connection options, such as its keys.
-    pub(super) async fn connect_reference(
-        &self,
-        target: &OpenedService,
-    ) -> Result<OpenedService, CommandError> {
-        let address = At {
-            endpoint: Some(self.args.against.clone()),
-            clock_url: None,
-            s3_endpoint: None,
-            ..self.args.at.clone()
-        };
-        OpenedService::reference(address, &target.prefix).await
-    }
-
     /// The settings of the recovery programs that run on `target`.
     pub(super) fn recovery_settings(
         &self,
@@ -113,11 +98,7 @@ impl ExploreCommand<'_> {
         seed: u64,
     ) -> Result<(ServicePair, ItemSettings), CommandError> {
         // Each program gets an in-process model of its own. Any other service has one clock for all programs.
-        let shares_movable_clock = [target, reference]
-            .iter()
-            .any(|it| it.has_movable_clock() && !it.is_in_process());
-        // An in-process model is dropped with its program, so its tables need not be deleted.
-        let are_both_in_process = target.is_in_process() && reference.is_in_process();
+        let shares_movable_clock = target.has_movable_clock() && !target.is_in_process();
         // Beside a baseline, a timer that stands still does so on both builds.
         let has_unmoved_timers = !self.args.has_baseline()
             && target
@@ -129,7 +110,8 @@ impl ExploreCommand<'_> {
             permitted: Arc::new(EquivalentMessages::load(&self.corpus_source)?),
             matchers: Arc::new(matchers),
             prefix: target.item_prefix(),
-            tears_down: !are_both_in_process,
+            // An in-process model is dropped with its program, so its tables need not be deleted.
+            tears_down: !target.is_in_process(),
             has_unmoved_timers,
         };
         // A wait of one program would move the service's clock for all, and so end the tokens of the others too early.
@@ -144,8 +126,8 @@ impl ExploreCommand<'_> {
             jobs,
             keeps_going: self.args.keeps_going(),
             programs: Programs {
-                // Gaps are waits between calls. Programs contain them only if both clocks can be advanced.
-                gaps: target.has_movable_clock() && reference.has_movable_clock(),
+                // Gaps are waits between calls. Programs contain them only if the clock can be advanced.
+                gaps: target.has_movable_clock(),
                 ..Programs::default()
             },
         };

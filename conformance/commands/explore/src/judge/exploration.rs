@@ -26,6 +26,7 @@ use serde::{Deserialize, Serialize};
 use super::items::known::Matchers;
 use super::items::results::{ItemReport, VERSION};
 use super::recovery::RecoverySummary;
+use super::services::ServiceComparison;
 
 /// The exit status of a run that has passed.
 const PASSED: u8 = 0;
@@ -50,6 +51,9 @@ pub struct Exploration {
     /// With a baseline: the comparison, which alone decides the outcome.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub against_baseline: Option<Comparison>,
+    /// With `--against URL`: the comparison, which alone decides the outcome.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub against_service: Option<ServiceComparison>,
     /// Whether the causes were compared with the expectations of another release.
     #[serde(skip)]
     pub(crate) has_outdated_expectations: bool,
@@ -65,6 +69,7 @@ impl Exploration {
             recovery,
             incidents: Incidents::default(),
             against_baseline: None,
+            against_service: None,
             release: Some(THIS_RELEASE.to_owned()),
             has_outdated_expectations: false,
         }
@@ -97,6 +102,9 @@ impl Exploration {
 
     /// The exit status: 0 pass, 1 a new difference or a crash, 2 the target became unreachable, 3 not everything was compared.
     pub fn exit_status(&self) -> u8 {
+        if let Some(comparison) = &self.against_service {
+            return comparison.exit_status();
+        }
         match &self.against_baseline {
             Some(comparison) => comparison.exit_status(),
             None if self.has_lost_target() && !self.incidents.prevent_pass() => EXIT_ERROR,

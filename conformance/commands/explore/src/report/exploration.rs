@@ -3,22 +3,29 @@
 //!
 //! Each cause, the symptom by which failures are grouped, is one JUnit entry.
 
+use lookback_command::columns;
 use lookback_gate::causes::{Gate, not_offered};
 use lookback_gate::outcome::{FAILED, NOT_JUDGED};
 use lookback_reporting::junit::Status;
+use lookback_reporting::lines::wrapped;
 use serde::Serialize;
 
 use super::{ItemReport, truncate};
 use crate::judge::exploration::Exploration;
 use crate::judge::items::known::KnownCauses;
 use crate::judge::recovery::RecoverySummary;
+use crate::settings::MODEL;
 
 impl Exploration {
     /// Adds each cause, and each reason why something was not compared, to `gate`, which collects the entries of the JUnit report.
     pub fn add_to(&self, gate: &mut Gate<'_>) {
-        self.add_recovery_causes(gate);
-        self.add_item_causes(gate);
-        self.add_not_judged(gate);
+        if let Some(comparison) = &self.against_service {
+            comparison.add_to(gate, &self.items.command);
+        } else {
+            self.add_recovery_causes(gate);
+            self.add_item_causes(gate);
+            self.add_not_judged(gate);
+        }
         gate.set_incidents(self.incidents.clone());
         // `lost` says why a search was aborted, usually because the service became unreachable.
         for reason in self.items.lost.iter().chain(&self.recovery.lost) {
@@ -96,7 +103,7 @@ impl Exploration {
     /// The start of the report, which says how much ran.
     pub(crate) fn brief_opening(&self) -> String {
         // `{:#}` formats only the outline of the summary.
-        let mut text = format!("{}{:#}", self.first_line(), self.recovery);
+        let mut text = format!("{}{:#}", self.header(), self.recovery);
         if self.items.programs > 0 {
             text += &self.items.outline();
         }
@@ -105,19 +112,22 @@ impl Exploration {
 
     /// Like [`Self::brief_opening`], with every cause and the coverage.
     pub(crate) fn detailed_opening(&self, known: &KnownCauses) -> String {
-        let mut text = format!("{}{}", self.first_line(), self.recovery);
+        let mut text = format!("{}{}", self.header(), self.recovery);
         if self.items.programs > 0 {
             text += &self.items.details(known);
         }
         text + "\n"
     }
 
-    fn first_line(&self) -> String {
+    fn header(&self) -> String {
         let items = &self.items;
-        format!(
-            "{} against {}, seed {}\n",
-            items.target, items.against, items.seed
-        )
+        let first_line = format!("{}, seed {}\n", items.target, items.seed);
+        match deciders(&self.recovery, items.programs, &items.against) {
+            Some(deciders) => {
+                first_line + &wrapped(&format!("decided by {deciders}"), 2, columns())
+            }
+            None => first_line,
+        }
     }
 
     /// The end of the report: what is missing, the verdict, and the command that repeats the run.
@@ -151,10 +161,15 @@ impl Exploration {
             not_compared: Vec<String>,
             excused: Vec<super::excused::Excused>,
         }
-        let mut not_compared = self.not_compared();
-        for [subject, why, _remedy] in self.evidence().missing() {
-            not_compared.push(format!("{subject}: {why}"));
-        }
+        let not_compared = match &self.against_service {
+            Some(comparison) => comparison.reasons_not_compared(),
+            None => {
+                let evidence = self.evidence();
+                let missing = evidence.missing();
+                let missing = missing.map(|[subject, why, _remedy]| format!("{subject}: {why}"));
+                self.not_compared().into_iter().chain(missing).collect()
+            }
+        };
         let report = WithOutcome {
             run: self,
             outcome: self.verdict(),
@@ -163,6 +178,32 @@ impl Exploration {
         };
         serde_json::to_string_pretty(&report).unwrap_or_default() + "\n"
     }
+}
+
+/// What says which results are right, for each kind of program that has run. `reference` is the name of the service that has given the
+/// expected responses of item programs, which in a report of an earlier release may be a URL.
+pub(crate) fn deciders(
+    recovery: &RecoverySummary,
+    item_program_count: u64,
+    reference: &str,
+) -> Option<String> {
+    let mut deciders = Vec::new();
+    if recovery.replayed > 0 {
+        deciders.push("what each saved case expects".to_owned());
+    }
+    if recovery.programs > 0 {
+        deciders.push(
+            "the generator's expected items and the model's rules in recovery programs, and the live table for the blame"
+                .to_owned(),
+        );
+    }
+    if item_program_count > 0 {
+        deciders.push(match reference {
+            MODEL => "the model's responses in item programs".to_owned(),
+            other => format!("the responses of {other} in item programs"),
+        });
+    }
+    (!deciders.is_empty()).then(|| deciders.join("; "))
 }
 
 impl ItemReport {

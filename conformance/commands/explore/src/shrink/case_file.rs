@@ -2,7 +2,7 @@
 //!
 //! An *item program* is a random series of item operations whose responses are compared between two services. A difference normally
 //! becomes a case that asserts the model's response, which the module `assertion` builds with some helpers of this file. `Saver` writes
-//! the file of this module where that is impossible, for example if the service of `--against` took the place of the model.
+//! the file of this module where that is impossible.
 //!
 //! In a case, `"observe": true` makes a step accept any response.
 

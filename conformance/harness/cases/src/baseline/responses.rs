@@ -21,7 +21,8 @@ const REQUEST_BYTES_MAX: usize = 1_000;
 impl CheckedRun {
     /// What this run has got in the place of a finding of the run `wrong`. `None` unless that is about one response, which this run has too.
     pub fn response_beside(&self, wrong: &Self, finding: &Finding) -> Option<String> {
-        if !is_about_one_response(finding) {
+        // The format of an export shows in its files, and not in its description.
+        if !is_about_one_response(finding) || finding.got == Got::OtherFormat {
             return None;
         }
         response_text(exchange_at(self, wrong, finding)?, finding)

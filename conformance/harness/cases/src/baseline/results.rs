@@ -58,6 +58,17 @@ impl<D> CheckResults<D> {
         }
     }
 
+    /// See [`table::Checked::by_symptoms`].
+    #[must_use]
+    pub fn by_symptoms(self, symptom: impl Fn(&D) -> String) -> Self {
+        let checks = self.checks.into_iter();
+        let checks = checks.map(|(id, it)| (id, it.by_symptoms(&symptom)));
+        Self {
+            checks: checks.collect(),
+            ..self
+        }
+    }
+
     /// Whether the run has a result of every step that the other has one of.
     pub fn has_come_as_far_as(&self, other: &Self) -> bool {
         let mut steps = other.checks.keys().filter(|it| !it.is_incidental());

@@ -8,7 +8,11 @@ use super::elements::wrong_places;
 use super::generated::format_brief;
 use super::wrong::{ComparedItems, FoundItem, Wrong};
 use crate::equality::{differing_names, key_text};
-use crate::finding::{Damage, Got, Mismatch, Wanted, WrongPart};
+use crate::finding::{Damage, Got, Mismatch, Wanted, WrongPart, checksum};
+
+fn checksum_of(value: &Value) -> String {
+    checksum("", "", &value.to_string())
+}
 
 impl ComparedItems {
     /// The parts of some of this read's wrong items.
@@ -34,6 +38,7 @@ impl Wrong {
             },
             wanted: self.wanted.clone(),
             got: self.got.clone(),
+            found_checksum: None,
         }
     }
 
@@ -83,6 +88,7 @@ impl Wrong {
             damage,
             wanted: Wanted::Words(wanted),
             got: Got::Words(got),
+            found_checksum: found.map(checksum_of),
             ..self.part(Some(&self.key), &[noun])
         };
         let (expected, found) = match (expected, found) {
@@ -104,6 +110,7 @@ impl Wrong {
         for name in names {
             let [expected, found] = [expected, found].map(|it| it.get(name));
             let mut attribute = self.part(Some(&self.key), &[noun, name]);
+            attribute.found_checksum = found.map(checksum_of);
             if !has_words {
                 let value = expected.map_or("nothing".to_owned(), format_brief);
                 let name = format_brief(&name.as_str().into());

@@ -80,6 +80,7 @@ impl Comparison {
                     dt { "baseline" } dd { code { (self.baseline) } }
                     dt { "change" } dd { code { (self.change) } }
                     dt { "compared" } dd { (self.extent) }
+                    @if let Some(deciders) = &self.decided_by { dt { "decided by" } dd { (deciders) } }
                 }
             }
         }

@@ -116,6 +116,47 @@ impl<T: Copy + Ord, D> Checked<T, D> {
         }
     }
 
+    /// The same result for a comparison in which neither side is the baseline. Each wrong place gets its `symptom` as a last part, and
+    /// counts as a loss. So whatever only one result has is worse, and neither another defect nor a repair pays for it.
+    #[must_use]
+    pub fn by_symptoms(self, symptom: impl Fn(&D) -> String) -> Self {
+        let wrong = self.wrong.into_iter().map(|(mut address, place)| {
+            // The mark keeps a symptom from being taken for the name of a part.
+            address.push(format!("\0{}", symptom(&place.defect)));
+            let row = BaselineRow::Item {
+                depth: address.len(),
+                damage: Damage::Changed,
+            };
+            (address, WrongPlace { row, ..place })
+        });
+        Self {
+            wrong: wrong.collect(),
+            unchecked: self.unchecked,
+            ..Self::RIGHT
+        }
+    }
+
+    /// What only `other` gets wrong in the place of this result's `defect`, in a part of it, or in its whole. Both results are
+    /// [by symptoms](Self::by_symptoms).
+    pub fn rival_in<'a>(&self, other: &'a Self, defect: &D) -> Option<&'a D> {
+        let mut own = self.wrong.iter();
+        let (address, _) = own.find(|(_, it)| std::ptr::eq(&raw const it.defect, defect))?;
+        let (_symptom, place) = address.split_last()?;
+        let (_, rival) = other.wrong.iter().find(|(address, _)| {
+            let overlaps = |(_, it): (_, &[String])| it.starts_with(place) || place.starts_with(it);
+            !self.wrong.contains_key(*address) && address.split_last().is_some_and(overlaps)
+        })?;
+        Some(&rival.defect)
+    }
+
+    /// The defects that `other` has at the same address, in `tier` or a more severe one.
+    pub fn in_common<'a>(&'a self, other: &'a Self, tier: T) -> impl Iterator<Item = &'a D> {
+        let places = self.wrong.iter();
+        places
+            .filter(move |(address, it)| it.tier <= tier && other.wrong.contains_key(*address))
+            .map(|(_, it)| &it.defect)
+    }
+
     /// Of several defects at one place, the first of the most severe tier is kept.
     pub fn add(&mut self, address: Address, row: BaselineRow, tier: T, defect: D) {
         if self.wrong.get(&address).is_none_or(|it| tier < it.tier) {

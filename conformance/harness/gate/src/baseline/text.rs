@@ -1,7 +1,7 @@
 //! Prints how a changed build of a service compares with its baseline, for the terminal.
 
 use lookback_command::counted;
-use lookback_reporting::lines::Lines;
+use lookback_reporting::lines::{Lines, wrapped};
 use lookback_reporting::story::{self, Severity, Story};
 
 use super::{BaselineStanding, Comparison, Entry};
@@ -76,7 +76,11 @@ impl Entry {
 impl Comparison {
     /// The balance, the promises, the stories of the failing entries, the paths that have changed, and a line for each other entry.
     pub fn text(&self, columns: Option<usize>) -> String {
-        let mut text = format!("{}\n\n{}", self.conclusion(), self.promises_text(columns));
+        let mut text = format!("{}\n", self.conclusion());
+        if let Some(deciders) = &self.decided_by {
+            text += &wrapped(&format!("decided by {deciders}"), 2, columns);
+        }
+        text += &format!("\n{}", self.promises_text(columns));
         let stories = Vec::from_iter(self.in_full().into_iter().map(Entry::story));
         let notes = self.with(BaselineStanding::Note);
         if self.is_verbose {

@@ -262,6 +262,12 @@ impl<K: Ord + Clone> Trial<K> {
         (self.suspects.get(key)).is_some_and(|it| it.scope == Scope::WholeRun)
     }
 
+    /// In how many turns of its present scope a suspect has shown again, and how many of them were judged.
+    pub fn recurrence(&self, key: &K) -> Option<(usize, usize)> {
+        let turns = self.suspects.get(key)?.turns;
+        Some((turns.worse, turns.judged))
+    }
+
     /// What the turns of a suspect have shown, for a report.
     pub fn evidence(&self, key: &K) -> String {
         match self.suspects.get(key) {

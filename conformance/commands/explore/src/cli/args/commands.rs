@@ -9,7 +9,7 @@ use lookback_cases::case::load;
 use lookback_cases::finding::Tier;
 use lookback_command::{Shard, quote};
 
-use super::{ExploreArgs, MODEL};
+use super::ExploreArgs;
 
 /// Whether a command line repeats `--persistent` and `--clean-stops`, which let Lookback restart the service.
 #[derive(Clone, Copy, PartialEq)]
@@ -22,7 +22,7 @@ impl ExploreArgs {
     /// The command that repeats this run.
     pub(in crate::cli) fn repeat_command(&self, seed: u64) -> String {
         // These three are left out if they have their default values.
-        let against = (self.against != MODEL).then(|| self.against.clone());
+        let against = self.has_other_service().then(|| self.against.clone());
         let shard = (self.shard != Shard::default()).then(|| self.shard.to_string());
         let tier = (self.tier != Tier::default()).then(|| self.tier.word().to_owned());
         let options = [

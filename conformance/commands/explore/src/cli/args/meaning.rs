@@ -46,7 +46,7 @@ const REAL_CLOCK_STEPS_DIVISOR: u64 = 10;
 const FAULT_STEPS_DIVISOR: u64 = 3;
 /// The default of `--shrink` with `--regressions`.
 const SHRINK_COUNT_WITH_REGRESSIONS: usize = 8;
-/// The default of `--shrink` in a long run (with `--minutes` or faults), and with a baseline.
+/// The default of `--shrink` in a long run (with `--minutes` or faults), and with a second service.
 const SHRINK_COUNT_OF_LONG_RUN: usize = 3;
 /// The default of `--max-wait` on AWS, where a restore may take hours.
 const AWS_WAIT_S_MAX: u64 = 7200;
@@ -62,9 +62,7 @@ impl ExploreArgs {
     }
 
     fn default_focus(&self) -> Focus {
-        if self.against != MODEL {
-            Focus::Items
-        } else if self.choices.is_some() || self.has_faults() {
+        if self.choices.is_some() || self.has_faults() {
             Focus::Recovery
         } else {
             Focus::All
@@ -73,11 +71,10 @@ impl ExploreArgs {
 
     /// The error message for the first contradiction among the options that clap cannot detect.
     fn contradiction(&self, focus: Focus) -> Option<&'static str> {
-        if focus != Focus::Items && self.against != MODEL {
-            return Some(
-                "recovery programs are compared with the model; leave out --against, or give --focus items. To compare the backups of \
-                 two services, use `lookback check --baseline-endpoint URL --endpoint URL`",
-            );
+        if self.has_other_service()
+            && let Some(problem) = self.contradiction_with_other_service()
+        {
+            return Some(problem);
         }
         if self.choices.is_some() && (focus != Focus::Recovery || self.url().is_some()) {
             return Some(
@@ -96,6 +93,29 @@ impl ExploreArgs {
             return Some("--sdk checks recovery programs; use --focus recovery");
         }
         None
+    }
+
+    fn contradiction_with_other_service(&self) -> Option<&'static str> {
+        if self.has_baseline() {
+            Some("--against URL and a baseline each name a second service; give one of them")
+        } else if self.expectations.is_some() || self.target.is_some() {
+            Some(
+                "--expectations and --target list differences from the model; leave them out, or --against URL",
+            )
+        } else if self.aws.aws || self.sdk || self.persistent {
+            Some(
+                "--aws, --sdk and --persistent are for one service; leave them out, or --against URL",
+            )
+        } else if self.url() == Some(self.against.as_str()) {
+            Some("--against URL and --endpoint name the same service; give two services")
+        } else {
+            None
+        }
+    }
+
+    /// Whether each program runs on a baseline or on another service too.
+    fn has_second_service(&self) -> bool {
+        self.has_baseline() || self.has_other_service()
     }
 
     fn has_faults(&self) -> bool {
@@ -117,15 +137,10 @@ impl ExploreArgs {
         faults
     }
 
-    /// Whether the service is compared with the model only, and not with another service or a baseline.
-    pub(in crate::cli) fn is_compared_with_model_only(&self) -> bool {
-        self.against == MODEL && !self.has_baseline()
-    }
-
     /// Which differences fail the run.
     pub(in crate::cli) fn gate(&self, expectations: &ExpectedCauses) -> settings::FailingCauses {
         settings::FailingCauses {
-            needs_evidence: self.is_compared_with_model_only() && !self.strict,
+            needs_evidence: !self.has_second_service() && !self.strict,
             has_expectations: self.expectations.is_some(),
             ..expectations.gate(self.tier)
         }
@@ -185,13 +200,13 @@ impl ExploreArgs {
     }
 
     /// How many findings are shrunk: `--shrink`, or its default. The first option that applies decides, so `--keep-going` turns
-    /// shrinking off only without `--regressions`, `--minutes`, faults and a baseline.
+    /// shrinking off only without `--regressions`, `--minutes`, faults and a second service.
     fn shrink_count(&self) -> usize {
         if let Some(count) = self.shrink {
             count
         } else if self.regressions.is_some() {
             SHRINK_COUNT_WITH_REGRESSIONS
-        } else if self.is_long_run() || self.has_baseline() {
+        } else if self.is_long_run() || self.has_second_service() {
             SHRINK_COUNT_OF_LONG_RUN
         } else if self.keep_going {
             0
@@ -277,10 +292,10 @@ impl ExploreArgs {
             has_small_data: self.small_data,
             faults: self.faults_to_inject(),
             is_billed: self.aws.aws,
-            confirms: self.is_compared_with_model_only() && !self.aws.aws,
+            confirms: !self.has_second_service() && !self.aws.aws,
             ..defaults
         };
-        settings.policy.makes_every_check = self.has_baseline();
+        settings.policy.makes_every_check = self.has_second_service();
         // The state that all programs of the run share.
         let mut shared = Shared::with_unsupported(unsupported);
         shared.incidents = incidents.clone();

@@ -131,12 +131,7 @@ impl<'a> Lockstep<'a> {
         };
         let identities = &self.reference.service().describe().identities;
         let states = ItemStates::of(identities, &self.reference.changes(), &read).await;
-        let (expected, found) = (body(expected), body(found));
-        // With `--against`, the reference may be the one that lags.
-        let is_reference_behind = states.are_latest_in(&found)
-            && !states.are_latest_in(&expected)
-            && states.may_be_stale(&expected);
-        (states.may_be_stale(&found) || is_reference_behind).then_some(awaited)
+        states.may_be_stale(&body(found)).then_some(awaited)
     }
 
     /// Whether one of two different descriptions is what the model gives before one of the program's changes.

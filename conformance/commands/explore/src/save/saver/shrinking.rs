@@ -32,8 +32,7 @@ pub(super) enum Shrinking {
         /// Whether the whole case shows a defect of the service, at least sometimes.
         shows_defect: bool,
     },
-    /// No case can assert this difference, for example because the service of `--against`, and not the model, gave the expected response.
-    /// The shrunk item program is saved as a case that only records the responses.
+    /// No case can assert this difference. The shrunk item program is saved as a case that only records the responses.
     Observed(Box<ShrunkItemProgram>),
 }
 

@@ -266,6 +266,7 @@ impl RoundProgress {
             damage: Damage::Other,
             wanted: wanted.clone(),
             got: (&answer).into(),
+            found_checksum: None,
         });
         let failure = session.fail(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
         // Other operations may mean the item by this error, which must not keep a path from being judged.
