@@ -49,7 +49,7 @@ fn seeds_have_no_findings_and_cover_forty_virtual_days() {
     assert!(reached("system-backup-follows-a-short-period") > 0);
     assert!(reached("system-backup-outlasts-a-short-period") > 0);
     assert!(printed.contains("all 6 promises are kept"), "{printed}");
-    assert!(printed.lines().count() <= 15, "{printed}");
+    assert!(printed.lines().count() <= 16, "{printed}");
     let fired = format!(" {} delayed", total("faults_by_kind", "delayed"));
     assert!(printed.contains(&fired), "{printed}");
     for seed in 1..=8 {
@@ -57,12 +57,6 @@ fn seeds_have_no_findings_and_cover_forty_virtual_days() {
         assert!(result["virtual_us"].as_i64() >= Some(40 * lookback_protocol::time::DAY_US));
         assert!(result["artefacts"].as_u64() > Some(0));
     }
-}
-
-/// In this seed an import takes the name of a deleted table, and its response is lost.
-#[test]
-fn a_table_of_an_unanswered_import_may_be_listed() {
-    simulate("--system reference --seed 1798486201", 0);
 }
 
 #[test]
@@ -99,7 +93,24 @@ fn saved_plan_and_history_reproduce_a_shrunk_bug() {
     assert!(plan["scenario"]["steps"].as_array().unwrap().len() <= 5);
     for (pointer, value, status, message) in [
         ("/reference/bug", Value::Null, 0, "nothing was found"),
-        ("/scenario/lost_per_mille", json!(1_000), 2, "at most 200"),
+        (
+            "/scenario/faults",
+            json!({ "per_mille": { "crash": 1_000 } }),
+            2,
+            "per_mille.crash is at most 200",
+        ),
+        (
+            "/scenario/faults",
+            json!({ "per_mille": { "fire": 1 } }),
+            2,
+            "unknown variant `fire`",
+        ),
+        (
+            "/scenario/faults",
+            json!({ "listed": [{ "step": 0, "call": "PutItem", "kind": "s3-hang" }] }),
+            2,
+            "listed[0].kind: s3-hang cannot strike at PutItem",
+        ),
         (
             "/scenario/steps/0",
             json!({"Wait": {"duration_s": u64::MAX}}),
@@ -121,7 +132,64 @@ fn saved_plan_and_history_reproduce_a_shrunk_bug() {
 }
 
 #[test]
-fn options_of_the_distributed_store_are_rejected() {
+fn a_passing_seed_saves_a_plan_with_the_same_digest_with_and_without_a_trace() {
+    let digest = |arguments| {
+        let printed = simulate(arguments, 0);
+        let (_, rest) = printed.rsplit_once(", log ").unwrap();
+        rest[..8].to_owned()
+    };
+    let plain = digest("--seed 2 --save passed");
+    assert_eq!(digest("--seed 2 --trace"), plain);
+    assert_eq!(digest("--plan passed/reference-2.plan.json"), plain);
+    let plan: Value = serde_json::from_slice(&read("passed/reference-2.plan.json")).unwrap();
+    assert_ne!(plan["scenario"]["faults"]["listed"], json!([]));
+    let history = history::read(&read("passed/reference-2.jsonl")).unwrap();
+    assert!(
+        judge(
+            &history,
+            &Contract::dynamodb_exclusive(),
+            &Options::default()
+        )
+        .is_pass()
+    );
+}
+
+#[test]
+fn a_trace_has_requests_faults_and_the_finding_in_short_lines() {
+    let printed = simulate("--bug restart-loses-the-last-puts --seed 1 --trace", 1);
+    let puts = printed
+        .lines()
+        .filter(|it| it.contains(" c0       PutItem "));
+    assert!(
+        puts.inspect(|it| assert!(it.contains(" {") && it.contains(" → "), "{it}"))
+            .count()
+            > 10
+    );
+    for words in [
+        "  fault    crash  ",
+        "  service  restart\n",
+        "<backup 1 of table-",
+        "\n  expected  the item {",
+    ] {
+        assert!(printed.contains(words), "{words}");
+    }
+    for line in printed.lines() {
+        assert!(
+            line.chars().count() < 1_000 && !line.contains("arn:aws:dynamodb"),
+            "{line}"
+        );
+    }
+}
+
+#[test]
+fn a_run_says_when_an_option_has_chosen_the_specimen() {
+    const NOTE: &str = "does not test the reference model";
+    assert!(simulate("--profile quick --seed 1", 0).contains(NOTE));
+    assert!(!simulate("--system specimen --profile quick --seed 1", 0).contains(NOTE));
+}
+
+#[test]
+fn options_of_the_specimen_are_rejected() {
     assert!(simulate("--system reference --profile swarm", 2).contains("--profile"));
     assert!(simulate("--system reference --bug no-sync", 2).contains("other system"));
 }

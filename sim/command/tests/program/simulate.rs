@@ -135,7 +135,7 @@ fn a_planted_bug_is_shrunk_to_a_plan_that_reproduces_it() {
     let printed = text(&found.stdout);
     assert_eq!(found.status.code(), Some(1), "{printed}");
     assert!(
-        printed.contains("simulate --bug deletions-lost-at-restore --seed"),
+        printed.contains("simulate --system specimen --bug deletions-lost-at-restore --seed"),
         "{printed}"
     );
     assert!(printed.starts_with("FAIL  "), "{printed}");
@@ -182,16 +182,16 @@ fn trace_prints_only_the_log_in_fixed_columns() {
     assert_eq!(printed.status.code(), Some(0));
     let log = text(&printed.stdout);
     let mut lines = log.lines();
-    assert_eq!(lines.next(), Some("lookback-sim events 1 seed 1"));
+    assert!(lines.next().unwrap().starts_with("seed 1 of quick: "));
     let assert_columns = |line: &str| {
-        // The time takes 14 characters; after a space, the actor takes 8.
-        let (time, rest) = (&line[..14], &line[14..]);
-        assert!(time.trim().parse::<f64>().is_ok(), "{line}");
+        // The time takes 17 characters, and the actor follows after two spaces.
         assert!(
-            rest.starts_with(' ') && rest.as_bytes()[9] == b' ',
+            line.starts_with("     00:") && line[17..].starts_with("  "),
             "{line}"
         );
+        assert_ne!(line.as_bytes()[19], b' ', "{line}");
     };
+    assert!(log.contains(" PutItem                    sim-0-"));
     assert!(lines.inspect(|line| assert_columns(line)).count() > 10_000);
 }
 

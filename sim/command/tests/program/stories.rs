@@ -25,10 +25,8 @@ fn story(bug: &str) -> String {
     let printed = simulate(&format!("--bug {bug} --shrink-runs 0 --jobs 1"), 1);
     let story = printed.split("\n\n").next().unwrap().to_owned();
     assert!(story.starts_with("FAIL  "), "{printed}");
-    assert!(
-        story.contains(&format!(" simulate --bug {bug} --seed ")),
-        "{story}"
-    );
+    assert!(story.contains(&format!(" --bug {bug} --seed ")), "{story}");
+    assert_ne!(fact(&story, "expected"), fact(&story, "got"));
     for word in JARGON {
         assert!(!story.contains(word), "{word}:\n{story}");
     }
@@ -131,5 +129,16 @@ fn a_finding_of_the_workload_shows_the_values_that_are_wrong() {
     ] {
         let printed = simulate(&format!("--bug {bug} --seeds 1 --shrink-runs 0"), 1);
         assert!(printed.contains(member), "{bug}: {printed}");
+    }
+}
+
+#[test]
+fn a_backup_that_is_gone_seconds_early_is_told_apart_from_one_that_is_gone_weeks_early() {
+    for (bug, rest) in [
+        ("system-backup-expires-early", " s at this call"),
+        ("system-backup-gone-after-the-period", " days at this call"),
+    ] {
+        let story = story(bug).split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(story.contains(rest), "{story}");
     }
 }
